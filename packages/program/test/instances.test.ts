@@ -95,7 +95,7 @@ describe('an object that arrives without a part of its data', async () => {
   const FILES = {
     'node_modules/hashed/index.js': `const hashes = new WeakMap(); let last = 0
       export const hashOf = (key) => hashes.get(key) ?? hashes.set(key, ++last).get(key)
-      export class Table { rows = []; set(key, value) { this.rows[hashOf(key)] = [key, value]; return this } }`,
+      export class Table { static ANY = new Table(); rows = []; set(key, value) { this.rows[hashOf(key)] = [key, value]; return this } }`,
   }
   const build = (member: string, more = ''): Promise<Uint8Array> =>
     buildText(
@@ -120,6 +120,10 @@ describe('an object that arrives without a part of its data', async () => {
     expect(() => after(open, 'this.table = new Table().set({}, 1)', open)).toThrow('this.table is an instance of Table that holds keys')
     const next = after(open, 'this.table = new Table(); this.all = [{ id: 1 }, { id: 2 }, { id: 3 }]; hashOf(this.all[1])', open)
     expect(next.report?.warnings).toEqual([expect.stringContaining('this.all[1] is a key of a top-level WeakMap')])
+  })
+
+  test.each(['Money', 'new Uint8Array(1)', 'Table.ANY'])('is refused as such a key if it is %s', (key) => {
+    expect(() => after(open, `this.table = new Table().set(${key}, 1)`, open)).toThrow('this.table is an instance of Table that holds keys')
   })
 
   test('is refused if its class has gained #private members, and warned of if that is exported', () => {
@@ -155,6 +159,9 @@ describe('an instance of which a library keeps a part', async () => {
         get empty() { throw new Error('always') }
         *[Symbol.iterator]() { while (this.items.length > 0) yield this.items.shift() }
       }
+      export class Range { *[Symbol.iterator]() { for (let i = 0; ; i++) yield i } toJSON() { return [...this] } }
+      export class Cache { #size; constructor({ size }) { this.#size = size } }
+      export class Sum { static digits = 0; value = 1; toString() { return this.value.toFixed(Sum.digits) } }
       export class Slow { get sum() { let sum = 0; for (let i = 0; i < 100_000; i++) sum += i; return sum } }
       export class Day { static MONDAY = new Day(1); constructor(number) { this.number = number } }`,
   }
@@ -193,6 +200,25 @@ describe('an instance of which a library keeps a part', async () => {
   test('is refused if there are too many to compare, and not for lack of steps', () => {
     const many = 'this.all = Array.from({ length: 500 }, () => new lines.Slow())'
     expect(() => after(plain, many, plain)).toThrow(/one of too many to compare.*acceptedChanges/)
+  })
+
+  test('is not converted as a whole if its items have no end', () => {
+    expect(after(plain, 'this.value = new lines.Range()', plain).report?.kept).toEqual(['value'])
+  })
+
+  test('may be deleted by a migration if its constructor needs arguments', async () => {
+    const CACHE = 'this.value = new lines.Cache({ size: 5 })'
+    expect(() => after(plain, CACHE, plain)).toThrow(/this.value is an instance of Cache.* without arguments .* delete it in a migration/)
+    expect(after(plain, CACHE, await build('static migrations = { 1(f) { delete f.value } }')).call('run', 'return this.value')).toBe(
+      undefined,
+    )
+  })
+
+  test('goes back from a release that has accepted a difference, unless it would break', async () => {
+    const accepting = await build(`static acceptedChanges = ['lines']`, 'lines.Sum.digits = 2')
+    const back = after(plain, 'this.value = new lines.Sum()', accepting).upgrade(plain)
+    expect([back.call('run', 'return String(this.value)'), back.report?.warnings.length]).toEqual(['1', 1])
+    expect(() => after(accepting, 'this.value = new lines.Line(450)', plain)).toThrow('cents is missing')
   })
 
   test('stays the constant of its class', () => {

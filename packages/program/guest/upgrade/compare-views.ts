@@ -3,16 +3,30 @@
 import { isObject } from '../contents.js'
 import { objects } from '../objects.js'
 import { constantOf } from './constants.js'
+import type { Header } from './format.js'
+import { noteWeakKey } from './incomplete.js'
 import { keepContents } from './kept-contents.js'
 import { Lost, objectTo } from './lost.js'
 import { hasFileWith, hasLibraries } from './origins.js'
 import { nextSection } from './parts.js'
-import { budgetOfViews, forgetMembers, ITERATOR, MISSING, membersOf, THROWS, TOUCHES_LOST, VARIES, viewOf } from './views.js'
+import {
+  budgetOfViews,
+  forgetMembers,
+  ITERATOR,
+  MISSING,
+  membersOf,
+  namesOf,
+  SKIPPED,
+  THROWS,
+  TOUCHES_LOST,
+  VARIES,
+  viewsOf,
+} from './views.js'
 import { staticList } from './work.js'
 
 type Naming = readonly [library: string, names: readonly string[], late: readonly string[], hash: string]
-/** The views are null if the former program had no steps left for them. */
-type Entry = readonly [index: number, naming: Naming | null, views: readonly string[] | null]
+/** The views are null if the former program had no steps left for them. An index alone is that of a weak key that has no shape to say so. */
+type Entry = readonly [index: number, naming: Naming | null, views: readonly string[] | null] | number
 
 interface Expected {
   readonly instance: object
@@ -21,26 +35,36 @@ interface Expected {
 }
 
 const PART_LENGTH = 100_000
-/** What is known of an instance of a program that wrote no views: a sound one shows these. */
-const ASSUMED = ['toJSON', 'toString']
+/** What is known of an instance of a program that wrote no views: a sound one shows these. Its iterator only says if they end. */
+const ASSUMED = [ITERATOR, 'toJSON', 'toString']
+const DIFFERS = 'differs in the new program'
 const UNCOMPARED = 'that is one of too many to compare'
 
 const isInstance = (value: unknown): value is object => isObject(value) && !(value instanceof Lost) && membersOf(value).library !== ''
 
-/** Call this when the state is written, since a view may change it. @param indexes - Has all that was written. */
-export function sendViews(indexes: ReadonlyMap<object, number>, send: (part: readonly Entry[]) => void): void {
+/**
+ * Call this when the state is written, since a view may change it.
+ *
+ * @param indexes - Has all that was written.
+ * @param weakLeaves - The indexes of the functions and built-in objects that are keys of a weak collection.
+ */
+export function sendViews(
+  indexes: ReadonlyMap<object, number>,
+  weakLeaves: readonly number[],
+  send: (part: readonly Entry[]) => void,
+): void {
   if (!hasLibraries()) return
   const named = new Set<object>(objects.values())
   const hasSteps = budgetOfViews()
-  let part: Entry[] = []
+  let part: Entry[] = [...weakLeaves]
   let length = 0
   let last: unknown
   let names: string[] = []
   for (const [value, index] of indexes) {
     if (!isInstance(value) || named.has(value)) continue
     const members = membersOf(value)
-    if (members !== last) names = [...members.byName.keys()]
-    const views = hasSteps() ? names.map((name) => viewOf(value, name, indexes)) : null
+    if (members !== last) names = namesOf(members)
+    const views = hasSteps() ? viewsOf(value, names, indexes) : null
     part.push([index, members === last ? null : [members.library, names, members.late, members.hash], views])
     last = members
     length += 16 + (views?.join().length ?? 0) + names.length * 16
@@ -57,7 +81,7 @@ export function sendViews(indexes: ReadonlyMap<object, number>, send: (part: rea
  *
  * @param values - All that was read, by its index.
  */
-export function compareViews(values: readonly unknown[], hasViews: boolean): void {
+export function compareViews(values: readonly unknown[], { acceptedChanges = [], hasViews = false }: Header): void {
   if (!hasLibraries()) {
     while (hasViews && nextSection() !== undefined);
     return
@@ -68,7 +92,7 @@ export function compareViews(values: readonly unknown[], hasViews: boolean): voi
   const carried = new Set<object>(Object(values))
   const hasSteps = budgetOfViews()
   const objections: (() => void)[] = []
-  const objection = objectionsOf(staticList('acceptedChanges'))
+  const objection = objectionsOf(staticList('acceptedChanges'), acceptedChanges)
   for (const { instance, naming, views } of hasViews ? written(values) : assumed(instances)) {
     if (!isObject(instance) || instance instanceof Lost) continue
     const [library, names, late, hash] = naming
@@ -76,15 +100,15 @@ export function compareViews(values: readonly unknown[], hasViews: boolean): voi
       objections.push(() => objection(instance, library, UNCOMPARED, []))
       continue
     }
-    const now = names.map((name) => viewOf(instance, name, carried))
+    const now = viewsOf(instance, names, carried)
     const differing = names.filter((name, at) =>
       now[at] === MISSING ? late.includes(name) || hasFileWith(hash) : differs(views[at] ?? '', now[at] ?? ''),
     )
     const [first] = differing
     if (first === undefined || constantOf(instance) !== undefined) continue
     const view = now[names.indexOf(first)]
-    const how = view === THROWS ? 'throws' : view === MISSING ? 'is missing' : 'differs'
-    objections.push(() => objection(instance, library, `whose ${first} ${how} in the new program`, differing))
+    const how = view === THROWS ? 'throws in the new program' : view === MISSING ? 'is missing in the new program' : DIFFERS
+    objections.push(() => objection(instance, library, `whose ${first} ${how}`, differing))
   }
   restore()
   forgetMembers()
@@ -95,7 +119,10 @@ function* written(values: readonly unknown[]): Generator<Expected> {
   let naming: Naming = ['', [], [], '']
   for (let part = nextSection(); part !== undefined; part = nextSection()) {
     const entries: readonly Entry[] = Object(part)
-    for (const [index, given, views] of entries) yield { instance: Object(values[index]), naming: (naming = given ?? naming), views }
+    for (const entry of entries) {
+      if (typeof entry === 'number') noteWeakKey(Object(values[entry]))
+      else yield { instance: Object(values[entry[0]]), naming: (naming = entry[1] ?? naming), views: entry[2] }
+    }
   }
 }
 
@@ -103,24 +130,32 @@ function* assumed(instances: readonly object[]): Generator<Expected> {
   for (const instance of instances) {
     const { byName, library } = membersOf(instance)
     const names = ASSUMED.filter((name) => byName.has(name))
-    if (names.length > 0) yield { instance, naming: [library, names, [], ''], views: names.map(() => VARIES) }
+    const views = names.map((name) => (name === ITERATOR ? SKIPPED : VARIES))
+    if (names.length > 0) yield { instance, naming: [library, names, [], ''], views }
   }
 }
 
 /** What cannot be carried is refused by itself, with a better remedy. */
 function differs(before: string, now: string): boolean {
-  if (before === now || before === THROWS || now === TOUCHES_LOST) return false
+  if (before === now || before === THROWS || before === SKIPPED || now === SKIPPED || now === TOUCHES_LOST) return false
   return now === THROWS || !(before.startsWith(VARIES) || now.startsWith(VARIES))
 }
 
-/** Gives the function that refuses an instance unless a migration replaces it, or only warns if its library is among the `accepted`. */
-function objectionsOf(accepted: readonly string[]): (instance: object, library: string, how: string, names: readonly string[]) => void {
+/**
+ * Gives the function that refuses an instance unless a migration replaces it, or only warns if its library is among the `accepted`.
+ *
+ * @param acceptedBefore - Those of the former class. A rollback undoes a difference that it has accepted, but must break no value.
+ */
+function objectionsOf(
+  accepted: readonly string[],
+  acceptedBefore: readonly string[],
+): (instance: object, library: string, how: string, names: readonly string[]) => void {
   const reasons = new Map<string, Parameters<typeof objectTo>[1]>()
   return (instance, library, how, names) => {
     const what = `a value of ${library} ${how}`
     const accept = `accept that with \`static acceptedChanges = ['${library}']\``
     const setUp = 'make one at the top level if the first sets its class up'
-    const isDoubt = accepted.includes(library)
+    const isDoubt = accepted.includes(library) || (acceptedBefore.includes(library) && (how === UNCOMPARED || how.endsWith(DIFFERS)))
     const remedy = isDoubt ? 'acceptedChanges has let it pass' : `${how === UNCOMPARED ? '' : `${setUp}, `}${accept}, replace or `
     const reason = reasons.get(what) ?? { what, remedy, isDoubt }
     reasons.set(what, reason)

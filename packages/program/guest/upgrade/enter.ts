@@ -76,7 +76,7 @@ export function enter(): void {
   if (sessions !== undefined) takeSessions(sessions)
   try {
     for (const finish of whenFilled.splice(0)) finish()
-    compareViews(values, header.hasViews === true)
+    compareViews(values, header)
     if (isBehind(header)) migrateUp(formers, header)
     else for (const [name, former] of formers) takeOver(objectNamed(name), former)
   } catch (thrown) {

@@ -90,6 +90,8 @@ export interface Header {
   readonly hasSessions?: boolean
   /** Whether the last part goes on with the views of all instances of libraries. Programs of 3.3.0 and before neither write nor read those. */
   readonly hasViews?: boolean
+  /** The packages that the class names in its list of that name. */
+  readonly acceptedChanges?: readonly string[]
   readonly work?: Work
   readonly env?: StoredEnv | undefined
 }

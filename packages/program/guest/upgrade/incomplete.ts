@@ -2,8 +2,8 @@
 // gained. Released versions have carried such plain objects and instances of exported classes, which can be right, so those are only warned of.
 import { isObject, partsOf } from '../contents.js'
 import { type Class, type Fields, objects } from '../objects.js'
-import { objectTo } from './lost.js'
-import { declaresPrivate, isExport, type Origin, sourceOf } from './origins.js'
+import { Lost, objectTo } from './lost.js'
+import { declaresPrivate, isExport, isWeakKeyOfProgram, type Origin, sourceOf } from './origins.js'
 
 type Make = () => Fields
 
@@ -26,6 +26,13 @@ function following(make: Make, follow: (made: Fields) => unknown): Make {
 }
 
 export const asWeakKey = (make: Make): Make => following(make, (made) => weakKeys.add(made))
+
+/** For a former key that may be this program's own, as a function or a constant is. Its top level may have made that a key again. */
+export function noteWeakKey(key: object): void {
+  if (!(key instanceof Lost || isWeakKeyOfProgram(key))) weakKeys.add(key)
+}
+
+export const asOwnWeakKey = (make: Make): Make => following(make, noteWeakKey)
 
 /** For the instances of a class that are made without its constructor. */
 export function asUnconstructed(make: Make, Class: Class, name: string, origin: Origin | undefined): Make {
@@ -65,7 +72,8 @@ function leadsToWeakKey(holder: object, seen: Set<object>): boolean {
   const reached = new Set([holder])
   for (const one of reached) {
     if (weakKeys.has(one)) return true
-    if (!seen.has(one)) for (const part of partsOf(one)) if (isObject(part)) reached.add(part)
+    if (!seen.has(one))
+      for (const part of partsOf(one)) if (isObject(part) || (typeof part === 'function' && weakKeys.has(part))) reached.add(part)
   }
   for (const one of reached) seen.add(one)
   return false

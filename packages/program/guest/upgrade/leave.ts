@@ -27,9 +27,9 @@ import {
 } from './format.js'
 import { EXTENDED, FUNCTION, LEAVES } from './leaves.js'
 import { migrateDown, shapeOfStored } from './migrated-fields.js'
-import { isKnown, weakMapsOfProgram } from './origins.js'
+import { isKnown, isWeakKeyOfProgram, weakMapsOfProgram } from './origins.js'
 import { sendLastPart, sendPart } from './parts.js'
-import { describeWork } from './work.js'
+import { describeWork, staticList } from './work.js'
 
 type Key = string | symbol
 
@@ -63,6 +63,7 @@ export function leave(): void {
   const layouts: Layout[] = []
   const storedLayouts = new Map<string, Layout>()
   const mayBeWeakKeys = weakMapsOfProgram.length > 0
+  const weakLeaves: number[] = []
   let shapes = 0
   let mentioned = 0
   let listedItems = 0
@@ -148,6 +149,7 @@ export function leave(): void {
     const parts: unknown[] = Reflect.apply(LEAVES.get(leaf)?.split ?? Array, undefined, [value])
     tokens.push(LEAF, leaf, parts.length)
     for (let i = 0; i < parts.length; i++) write(parts[i])
+    if (mayBeWeakKeys && isWeakKeyOfProgram(value)) weakLeaves.push(mentioned)
     seen.set(value, mentioned++)
   }
 
@@ -160,7 +162,7 @@ export function leave(): void {
   }
 
   function layoutOf(value: Fields, family: Layouts, sealed?: unknown[]): Layout | undefined {
-    const isWeakKey = mayBeWeakKeys && weakMapsOfProgram.some((map) => map.has(value)) ? true : undefined
+    const isWeakKey = mayBeWeakKeys && isWeakKeyOfProgram(value) ? true : undefined
     const constant = family.constants.has(value) ? constantOf(value) : undefined
     const last = family.last?.isWeakKey === isWeakKey && constant === undefined ? family.last : undefined
     let own = Reflect.ownKeys(value)
@@ -216,6 +218,7 @@ export function leave(): void {
   const hasSessions = sessions !== undefined
   const version = migration > 0 ? VERSION : hasSessions ? 3 : schedules.length + work.calls.length + work.effects.length > 0 ? 2 : 1
   const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
+  const acceptedChanges = staticList('acceptedChanges')
   const header: Header = {
     version,
     ...(migration > 0 && { migration }),
@@ -226,6 +229,7 @@ export function leave(): void {
     hasSchedules: schedules.length > 0,
     hasSessions,
     hasViews: true,
+    ...(acceptedChanges.length > 0 && { acceptedChanges }),
     work,
   }
   tokens.push({ ...header, env: home.isOwn ? undefined : envStatus.stored } satisfies Header)
@@ -259,5 +263,5 @@ export function leave(): void {
     for (let i = 0; i < keys.length; i++) write(node[keys[i] ?? ''])
   }
   if (tokens.length > 0) flush()
-  sendLastPart(held, (add) => sendViews(seen, add))
+  sendLastPart(held, (add) => sendViews(seen, weakLeaves, add))
 }

@@ -129,6 +129,8 @@ export function declaresPrivate(Class: unknown): boolean {
 
 export const isExport = (Class: Class): boolean => exportedNameOf((one) => one.prototype === Class.prototype) !== undefined
 
+export const isWeakKeyOfProgram = (value: object): boolean => weakMapsOfProgram.some((map) => map.has(value))
+
 export const isKnown = (value: unknown): boolean => values.includes(value)
 
 export function functionOfPackage(place: string, name: string): unknown {

@@ -5,7 +5,7 @@ import { construct } from '../set-up.js'
 import { resolveConstant } from './constants.js'
 import { hasSetter, type Key, nameOfKey } from './fields.js'
 import { ERRORS, FEED, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
-import { asInstance, asUnconstructed, asWeakKey } from './incomplete.js'
+import { asInstance, asOwnWeakKey, asUnconstructed, asWeakKey } from './incomplete.js'
 import { SEALED } from './leaves.js'
 import { lose } from './lost.js'
 import { warnOfUnrun } from './migration-list.js'
@@ -66,7 +66,7 @@ export function warnOfStrays(strays: readonly string[]): void {
 
 export function planOf(shape: Shape): Plan {
   const plan = planOfClass(shape)
-  return shape[3]?.isWeakKey && !plan.isLost ? { ...plan, make: asWeakKey(plan.make) } : plan
+  return shape[3]?.isWeakKey ? { ...plan, make: (plan.isLost ? asOwnWeakKey : asWeakKey)(plan.make) } : plan
 }
 
 function planOfClass([
@@ -96,12 +96,16 @@ function planOfClass([
   if (Class !== classes.get('default')) warnOfUnrun(Class, `of ${shown}`, 'only those of the class that is exported as default run')
   // Only its constructor can give an object its #private members and its transient fields.
   if (given.some((key) => typeof key !== 'string') || transientOf(prototype).size > 0) {
-    const sample = constructInstance(Class, shown)
+    const sample = sampleOf(Class)
+    if (typeof sample === 'string') {
+      const remedy = `it has #private or transient members, so an upgrade needs \`new ${shown}()\` to work without arguments (${sample}): allow that, or `
+      return { ...planFor(() => lose(`an instance of ${shown}`, remedy)), isLost: true }
+    }
     const unused = [sample]
     for (const key of keys) if (transientOf(prototype).has(key)) noted.dropped.add(`${shown}.${key}`)
     return constructedPlan(
       kind,
-      asInstance(() => unused.pop() ?? constructInstance(Class, shown), Class, shown),
+      asInstance(() => unused.pop() ?? construct(() => new Class()), Class, shown),
       sample,
       given,
     )
@@ -133,11 +137,12 @@ function isMark(key: Shape[2][number] | undefined): boolean {
   return typeof key === 'object' && !key[0].startsWith('#')
 }
 
-function constructInstance(Class: Class, name: string): Fields {
+/** @returns what the constructor has thrown, if it needs arguments. */
+function sampleOf(Class: Class): Fields | string {
   try {
     return construct(() => new Class())
-  } catch (cause) {
-    throw new Error(`${name} has #private or transient members, so an upgrade needs \`new ${name}()\` to work without arguments`, { cause })
+  } catch (thrown) {
+    return String(thrown)
   }
 }
 

@@ -28,11 +28,17 @@ export const MISSING = '-'
 export const TOUCHES_LOST = '?'
 /** Begins the view of a member that has read the clock or drawn a random number. */
 export const VARIES = '~'
+/** The view of a conversion that was not run, since it might never end. */
+export const SKIPPED = '*'
 
-const METHODS = ['toJSON', 'toString', 'valueOf', ITERATOR]
+const CONVERSIONS = ['toJSON', 'toString', 'valueOf']
+/** Their views are taken in this order, after those of the getters. */
+const METHODS = [ITERATOR, ...CONVERSIONS]
 const CLOCK_OR_RANDOMNESS = 3
 /** An iterator may have no end. */
 const MAX_ITEMS = 1000
+/** An instance whose iterator takes more steps is not converted as a whole, since nothing could interrupt that. */
+const MAX_ITERATOR_STEPS = 3_000_000
 const MAX_DEPTH = 32
 /** A program keeps its `leave`, so views must never use up the steps or the time of an upgrade. */
 const MAX_STEPS = 100_000_000
@@ -75,15 +81,24 @@ export function budgetOfViews(): () => boolean {
   return () => host(STEPS_LEFT) > floor
 }
 
-/** Runs one member, which can begin no effect and no timer. It may change the instance. */
-export function viewOf(instance: object, name: string, carried: Carried): string {
+/** The names of the members, in the order in which {@link viewsOf} needs them. */
+export const namesOf = ({ byName }: Members): string[] =>
+  [...byName.keys()].toSorted((one, other) => METHODS.indexOf(one) - METHODS.indexOf(other))
+
+/** Runs members, which can begin no effect and no timer. They may change the instance. */
+export function viewsOf(instance: object, names: readonly string[], carried: Carried): string[] {
+  const items = { areEndless: false }
+  return names.map((name) => (items.areEndless && CONVERSIONS.includes(name) ? SKIPPED : viewOf(instance, name, carried, items)))
+}
+
+function viewOf(instance: object, name: string, carried: Carried, items: { areEndless: boolean }): string {
   const member = membersOf(instance).byName.get(name)
   if (member === undefined) return MISSING
   host(TAKE_USES)
   turn.migration = {}
   try {
     const result: unknown = Reflect.apply(member, instance, [])
-    const text = textOf(name === ITERATOR ? firstItemsOf(Object(result)) : result, { carried }, 0)
+    const text = textOf(name === ITERATOR ? firstItemsOf(Object(result), items) : result, { carried }, 0)
     return host(TAKE_USES) & CLOCK_OR_RANDOMNESS ? VARIES + text : text
   } catch (thrown) {
     return thrown instanceof UseOfLost ? TOUCHES_LOST : THROWS
@@ -92,9 +107,13 @@ export function viewOf(instance: object, name: string, carried: Carried): string
   }
 }
 
-function firstItemsOf(iterator: Iterator<unknown>): unknown[] {
+function firstItemsOf(iterator: Iterator<unknown>, all: { areEndless: boolean }): unknown[] {
   const items: unknown[] = []
-  for (let next = iterator.next(); !next.done && items.length < MAX_ITEMS; next = iterator.next()) items.push(next.value)
+  let next = iterator.next()
+  for (; !next.done && items.length < MAX_ITEMS; next = iterator.next()) items.push(next.value)
+  const floor = next.done ? 0 : host(STEPS_LEFT) - MAX_ITERATOR_STEPS
+  for (let count = 0; !next.done && (count % 100 > 0 || host(STEPS_LEFT) > floor); count++) next = iterator.next()
+  all.areEndless = !next.done
   return items
 }
 

@@ -160,7 +160,7 @@ describe('an instance of which a library keeps a part', async () => {
         *[Symbol.iterator]() { while (this.items.length > 0) yield this.items.shift() }
       }
       export class Range { *[Symbol.iterator]() { for (let i = 0; ; i++) yield i } toJSON() { return [...this] } }
-      export class Cache { #size; constructor({ size }) { this.#size = size } }
+      export class Cache extends Map { #size; constructor({ size }) { super(); this.#size = size } get size() { return this.#size } }
       export class Sum { static digits = 0; value = 1; toString() { return this.value.toFixed(Sum.digits) } }
       export class Slow { get sum() { let sum = 0; for (let i = 0; i < 100_000; i++) sum += i; return sum } }
       export class Day { static MONDAY = new Day(1); constructor(number) { this.number = number } }`,

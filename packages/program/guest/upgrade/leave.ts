@@ -250,13 +250,14 @@ export function leave(): void {
     } else if (layout.kind === 'Array' && Array.isArray(node)) {
       writeItems(node)
     } else if (node instanceof Map) {
-      tokens.push(node.size)
+      // A subclass may keep its items elsewhere, and count those.
+      tokens.push(Reflect.get(Map.prototype, 'size', node))
       Map.prototype.forEach.call(node, (item: unknown, key: unknown) => {
         write(key)
         write(item)
       })
     } else if (node instanceof Set) {
-      tokens.push(node.size)
+      tokens.push(Reflect.get(Set.prototype, 'size', node))
       Set.prototype.forEach.call(node, write)
     }
     const { keys } = layout

@@ -22,6 +22,8 @@ interface Host {
   object(name: string): Cart
   upgrade(module: Uint8Array): Promise<unknown>
   restart(): Promise<unknown>
+  /** Counts the lines in an object's log. Each attempt to carry it leaves one. */
+  linesOf?(name: string): number
   wait?(ms: number): Promise<void>
   revert?(): Promise<unknown>
   /** @returns the function that brings the present state back. */
@@ -46,6 +48,7 @@ async function inKit(module: Uint8Array): Promise<Host> {
     object: (name) => program.object(name),
     upgrade: (next) => program.upgrade(next),
     restart: () => program.crash(),
+    linesOf: (name) => program.logs.filter(({ object }) => object === name).length,
     wait: (ms) => program.advance(ms),
   }
 }
@@ -111,15 +114,20 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
   const random = new SeededRandom(seed)
   const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
   const host = await (seed % 10 === 0 ? onNode : inKit)(await moduleOf(FIRST, sleeps))
-  const model = new PlainModel(FIRST, sleeps)
+  const linesAtLook = new Map<string, number | undefined>()
+  const asleep = new Set<string>()
+  const model = new PlainModel(FIRST, sleeps, (name) => asleep.has(name))
   const steps: string[] = []
   const given = new Set<string>()
   let beforeUpgrade: (() => void) | undefined
 
   async function look(name: string, change?: Fields): Promise<void> {
+    asleep.clear()
+    if (host.linesOf !== undefined && host.linesOf(name) === linesAtLook.get(name)) asleep.add(name)
     const shown = await host.object(name).look()
     expect(model.look(name, shown, change) ?? [shown], `${name} after ${steps.join('\n')}`).toEqual([shown])
     if (change !== undefined) await host.object(name).change(change)
+    linesAtLook.set(name, host.linesOf?.(name))
   }
 
   async function order(): Promise<void> {
@@ -155,7 +163,8 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
     await order()
   }
 
-  for (const name of [...FIRST_NAMES, ...NAMES]) await look(name)
+  for (const name of FIRST_NAMES) await look(name)
+  for (const name of NAMES) await look(name, pick([{}, {}, { isOdd: true }, { line: 450 }]))
   for (let step = 0; step < STEPS; step++) {
     const action = pick(ACTIONS)
     const other = pick(host.revert ? (['restart', 'revert', 'backup', 'disk'] as const) : (['restart', 'wait'] as const))

@@ -42,10 +42,13 @@ export class PlainModel {
   history: readonly Release[]
   #objects = new Map<string, Plain>()
   readonly #sleeps: boolean
+  /** Says whether nothing has carried an object since it was last looked at. */
+  readonly #hasSlept: (name: string) => boolean
   /** The sources without migrations that the workload has left. A revert does not make it forget them. */
   readonly #earlier = new Set<string>()
 
-  constructor(first: Release, sleeps: boolean) {
+  constructor(first: Release, sleeps: boolean, hasSlept: (name: string) => boolean) {
+    this.#hasSlept = hasSlept
     this.history = [first]
     this.#sleeps = sleeps
   }
@@ -98,12 +101,12 @@ export class PlainModel {
     const last = this.history.length - 1
     const made = { fields: { trail: [], price: 7, line1: 'one', line2: 'two', ...this.present.initial }, runs: last, offered: last }
     let outcomes = [this.#objects.get(name) ?? made]
-    for (let at = (outcomes[0]?.offered ?? last) + 1; at <= last; at++) outcomes = outcomes.flatMap((one) => this.#offer(one, at))
+    for (let at = (outcomes[0]?.offered ?? last) + 1; at <= last; at++) outcomes = outcomes.flatMap((one) => this.#offer(one, at, name))
     return outcomes
   }
 
   /** There are two outcomes if the object may have slept until a migration of this release was corrected. */
-  #offer(object: Plain, at: number): Plain[] {
+  #offer(object: Plain, at: number, name: string): Plain[] {
     const from = this.history[object.runs] as Release
     const to = this.history[at] as Release
     const had = runningListOf(from)
@@ -115,6 +118,8 @@ export class PlainModel {
     if (fields === undefined) return [stays]
     const later = this.history.slice(at + 1).map(runningListOf)
     const isCorrected = has.some((one, index) => index >= had.length && later.some((list) => corrects(list[index], one)))
-    return [{ fields, runs: at, offered: at }, ...(this.#sleeps && isCorrected ? [stays] : [])]
+    const taken = { fields, runs: at, offered: at }
+    if (!this.#sleeps || !isCorrected) return [taken]
+    return this.#hasSlept(name) ? [stays] : [taken, stays]
   }
 }

@@ -36,6 +36,12 @@ export interface Release {
 
 export const FIRST: Release = { list: undefined, initial: {}, transient: [], hasUpgraded: false, setsUp: true, answer: 0 }
 
+/** The forms that each migration may have. */
+const CHOICES = [
+  ['line1', 'line2'],
+  ['faulty', 'sound'],
+  ['lossy', 'final'],
+] as const
 const LISTS = ['', 'line1', 'line1', 'line2', 'line1 faulty', 'line1 faulty', 'line1 sound', 'line1 faulty lossy', 'line1 sound final']
 /** As a Record of immutable.js does, it gets its getters when the first one is made. */
 const LIBRARY = `export class Line {
@@ -49,10 +55,15 @@ const LIBRARY = `export class Line {
 export function drawRelease(random: SeededRandom, present: Release): Release {
   const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
   const listOf = (forms: string): Listed[] => forms.split(' ').flatMap((form) => (form === '' ? [] : [{ form } as Listed]))
+  const had = runningListOf(present)
+  const forms = (at: number): readonly Listed[] => CHOICES[at]?.map((form) => ({ form })) ?? []
+  const added = (): Listed[] => [...had, ...(had.length < CHOICES.length ? [pick(forms(had.length))] : [])]
+  const edited = (at: number): Listed[] => had.map((one, index) => (index === at && forms(at).find(({ form }) => form !== one.form)) || one)
   const changes: readonly (() => Partial<Release>)[] = [
     () => ({ list: listOf(pick(LISTS)), hasUpgraded: false }),
     () => ({ list: listOf(pick(LISTS)), hasUpgraded: false }),
-    () => ({ list: listOf(pick(LISTS)), hasUpgraded: false }),
+    () => ({ list: added(), hasUpgraded: false }),
+    () => ({ list: had.length === 0 ? added() : edited(pick([0, had.length - 1])), hasUpgraded: false }),
     () => pick([{ list: undefined }, { hasUpgraded: true }]),
     () => ({ initial: { plan: pick(['legacy', 'trial']) }, transient: pick([[], [], ['plan']]) }),
     () => ({ initial: { plan: pick(['legacy', 'trial']) }, transient: [] }),
@@ -83,6 +94,7 @@ export function sourceOf({ answer, hasUpgraded, initial, list, setsUp, transient
       .map(([key, value]) => `${key} = ${JSON.stringify(value)};`)
       .join('')}
     ${hasUpgraded ? `upgraded(former) { this.trail = [...former.trail, 'upgraded'] }` : ''}
+    constructor() { console.log('made') }
     change({ line, ...fields }) { Object.assign(this, fields, line && { line: new Line(line) }) }
     look() { return { ...this, ...(this.line && { line: this.line.cents }), answer: ${answer} } }
     async order() { return [crypto.randomUUID(), await effects().charge()] }

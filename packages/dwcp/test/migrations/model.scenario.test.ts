@@ -17,6 +17,8 @@ interface Cart {
   order(): Promise<string[]>
 }
 
+type Discard = (typeof DISCARDS)[number]
+
 /** What runs the class. The test kit is quick and its sleepers stay asleep, and only a node has a past to go back to. */
 interface Host {
   object(name: string): Cart
@@ -27,7 +29,7 @@ interface Host {
   wait?(ms: number): Promise<void>
   revert?(): Promise<unknown>
   /** @returns the function that brings the present state back. */
-  save?(how: 'backup' | 'disk'): Promise<() => Promise<void>>
+  save?(how: Exclude<Discard, 'revert'>): Promise<() => Promise<void>>
 }
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
@@ -36,6 +38,7 @@ const STEPS = 15
 /** The sweep carries one object after each upgrade, so these keep it from the others. Every release can carry them. */
 const FIRST_NAMES = ['', 'a', 'b', 'c']
 const NAMES = ['ann', 'bob', 'cem']
+const DISCARDS = ['revert', 'backup in place', 'backup', 'disk'] as const
 const ACTIONS = ['change', 'change', 'release', 'release', 'release', 'release', 'rollback', 'rollback', 'other'] as const
 
 function charge(this: { idempotencyKey: string }): string {
@@ -64,13 +67,17 @@ async function onNode(module: Uint8Array): Promise<Host> {
     node = await nodes.start('a', options)
     await node.program<Cart>('cart').look()
   }
-  async function saveBackup(): Promise<() => Promise<void>> {
+  async function saveBackup(isInPlace: boolean): Promise<() => Promise<void>> {
     const pieces: Buffer[] = []
     await node.backups.copy('cart', async (bytes) => {
       for await (const piece of bytes) pieces.push(Buffer.from(piece))
     })
     const image = { lengthBytes: Buffer.concat(pieces).length, stream: () => Readable.from(pieces) }
-    return async () => expect(await node.backups.replace?.('cart', image, AbortSignal.timeout(120_000))).toBe(true)
+    return async () => {
+      if (isInPlace) return expect(await node.backups.replace?.('cart', image, AbortSignal.timeout(120_000))).toBe(true)
+      await node.end('cart')
+      await node.run({ kind: 'wasm', isCheckpoint: true, image }, { id: 'cart', durable: true })
+    }
   }
   async function saveDisk(): Promise<() => Promise<void>> {
     rmSync(snapshot, { recursive: true, force: true })
@@ -93,7 +100,7 @@ async function onNode(module: Uint8Array): Promise<Host> {
     upgrade: (next) => node.upgrade('cart', next),
     restart: () => restart(),
     revert: () => node.operations.call('revert', { workload: 'cart' }),
-    save: (how) => (how === 'backup' ? saveBackup() : saveDisk()),
+    save: (how) => (how === 'disk' ? saveDisk() : saveBackup(how === 'backup in place')),
   }
 }
 
@@ -151,7 +158,7 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
     else if (pick([true, true, false])) await upgrade(advised(present, next, refusal, error.message))
   }
 
-  async function discard(how: 'revert' | 'backup' | 'disk'): Promise<void> {
+  async function discard(how: Discard): Promise<void> {
     if (how === 'revert' && beforeUpgrade === undefined) return
     const undo = how === 'revert' ? beforeUpgrade : model.save()
     const restore = how === 'revert' ? () => host.revert?.() : await host.save?.(how)
@@ -167,7 +174,7 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
   for (const name of NAMES) await look(name, pick([{}, {}, { isOdd: true }, { line: 450 }]))
   for (let step = 0; step < STEPS; step++) {
     const action = pick(ACTIONS)
-    const other = pick(host.revert ? (['restart', 'revert', 'backup', 'disk'] as const) : (['restart', 'wait'] as const))
+    const other = pick(host.revert ? (['restart', ...DISCARDS] as const) : (['restart', 'wait'] as const))
     steps.push(action === 'other' ? other : action)
     if (action === 'release') await upgrade(drawRelease(random, model.present))
     else if (action === 'rollback') await upgrade(pick([model.history.at(-2), model.history.at(-2), pick(model.history)]))
@@ -178,6 +185,6 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
     else await discard(other)
   }
   // These are seldom drawn, and few sequences run on a node.
-  for (const how of host.revert ? (['revert', 'backup', 'disk'] as const) : []) await discard(how)
+  for (const how of host.revert ? DISCARDS : []) await discard(how)
   for (const name of [...FIRST_NAMES, ...NAMES]) await look(name)
 })

@@ -38,6 +38,7 @@ test('an application can import the codes of the facade and of migrations, every
     'migration/src/machines/errors.ts',
     'hde/src/errors.ts',
     'acp/src/wal/wal.ts',
+    'acp/src/kv/kv-error.ts',
     'amst/src/errors.ts',
     'security/src/errors.ts',
   ]

@@ -59,3 +59,14 @@ test('an object that has failed on a way down does not take the next migration o
   for (const next of [first, mended, first, good]) await program.upgrade(next)
   for (const name of ['a', 'ann']) expect((await program.object(name).look())['price']).toBe(700)
 })
+
+test('a correction warns that a later migration may lack the fields of the releases that are left out', async () => {
+  const [first, bad] = await Promise.all([build('price = 7'), build(`static migrations = { 1(f) { f.price *= 10 } }; roles = ['reader']`)])
+  const { digest } = JSON.parse(String(Buffer.from(customSection(bad, 'dwcp.migrations') ?? [])))[0]
+  const good = await build(
+    `static migrations = { 1: { up(f) { f.price *= 100 }, replaces: ['${digest}'] }, 2(f) { f.roles = f.roles?.length } }`,
+  )
+  const program = await begin(first)
+  await program.upgrade(bad)
+  expect((await program.upgrade(good))?.warnings).toContainEqual(expect.stringContaining('later migrations must not count on the fields'))
+})

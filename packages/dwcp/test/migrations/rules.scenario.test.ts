@@ -2,6 +2,7 @@
 import { moduleTraits } from '@dwcp/migration'
 import { describe, expect, test } from 'vitest'
 import { testProgram } from '../../src/testing.ts'
+import { buildSource } from '../sleepers/builds.ts'
 import { build, listing, type Subject } from './subjects.ts'
 
 const digestOf = (module: Uint8Array): string | undefined => moduleTraits(module).migrations?.[0]?.digest
@@ -139,6 +140,7 @@ describe('an upgrade of objects that have passed a migration', async () => {
     ['lacks the word static', `migrations = ${LIST};`],
     ['is misspelt', `static migration = ${LIST};`],
     ['is ignored', `static migrations = ${LIST}; upgraded() {}`],
+    ['is spread from nothing', 'static migrations = { ...globalThis.misspelt };'],
   ])('is refused if the list %s, and goes back to the release before it', async (_, members) => {
     const program = await testProgram<Subject>(first)
     await program.upgrade(migrating)
@@ -146,6 +148,12 @@ describe('an upgrade of objects that have passed a migration', async () => {
     expect(await program.main.run('return this.cents')).toBe(7000)
     await program.upgrade(first)
     expect(await program.main.run('return this.cents')).toBe(70)
+  })
+
+  test('is refused if only the parent class has an empty list', async () => {
+    const program = await testProgram<Subject>(migrating)
+    const next = await buildSource('class Base { static migrations = {} }; export default class extends Base { cents = 7000 }')
+    await expect(program.upgrade(next)).rejects.toMatchObject({ details: { reason: 'lost' } })
   })
 
   test('goes back to a release that they have never had only if its list is empty', async () => {

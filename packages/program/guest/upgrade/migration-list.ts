@@ -23,7 +23,8 @@ export function addMigrations(Main: object): void {
   const entries = Object.entries(listed)
   const ignored = whyIgnored(Main, listed)
   if (ignored !== undefined) return void noted.warnings.add(`static migrations was not run, since ${ignored}`)
-  hasList = true
+  // An empty list runs every way down, which a parent class cannot mean for a child that has lost its own.
+  hasList = entries.length > 0 || Object.hasOwn(Main, 'migrations')
   if (entries.length > MAX_MIGRATIONS) throw new Error(`a class has at most ${MAX_MIGRATIONS} migrations; remove the oldest`)
   for (const [key, value] of entries) {
     if (!/^[1-9]\d{0,8}$/.test(key)) throw new Error(`migrations are numbered from 1, and one is ${JSON.stringify(key)}; write ${FORM}`)

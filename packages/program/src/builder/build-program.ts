@@ -86,7 +86,8 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
     sleeps,
     subtle,
     entry,
-    hasEmptyList: migrations?.length === 0,
+    // A list that is computed may be empty by mistake.
+    hasEmptyList: migrations?.length === 0 && /\bmigrations"?\s*[=,]\s*\{\s*\}/.test(code),
     migrations: described,
   })
 }

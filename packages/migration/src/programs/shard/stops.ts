@@ -32,13 +32,14 @@ export interface Position {
  * The route when an upgrade has begun.
  *
  * @param moduleOf - Gives the module of a version, if the shard has it.
- * @returns also whether some object will miss a step, since a keeper knows no better.
+ * @returns also whether some object will miss a step, since a keeper knows no better, and whether one will run a later migration
+ *   without the releases that had a faulty one.
  */
 export function routeAfter(
   state: ShardState,
   next: Successor,
   moduleOf: (version: number) => Uint8Array,
-): Route & { readonly isIncomplete: boolean } {
+): Route & { readonly isIncomplete: boolean; readonly skipsFaulty: boolean } {
   const { converts, optionalStops = [], steps, stops, version } = state
   const present = moduleOf(version)
   const from = numberOf(present)
@@ -62,6 +63,7 @@ export function routeAfter(
     optionalStops: optional.length > 0 ? optional : undefined,
     steps: knowsSteps ? { version: version + 1, corrected: [...corrected], lowered } : undefined,
     isIncomplete: (isOptional && !knowsOptional && oldest < version) || all.some((stop) => stop > oldest && !optional.includes(stop)),
+    skipsFaulty: [...corrected].some(([stop, number]) => stop > oldest && number < to),
   }
 }
 

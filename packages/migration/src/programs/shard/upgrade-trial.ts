@@ -32,6 +32,8 @@ const MAX_NAMES = 100
 const MAX_WARNED_OBJECTS = 10
 const OLDER_KEEPER =
   'a replica has an older version, so busy objects hold no calls back, and one that cannot be carried may skip a method upgraded later'
+const SKIPS_FAULTY =
+  'objects that have not passed a corrected migration leave out the releases with the faulty one, so later migrations must not count on the fields that those have added'
 const INCOMPLETE = 'a replica has an older version, so the objects that have not taken the last upgrade yet may leave it out'
 
 /**
@@ -75,6 +77,7 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
   if (busy > 0) warnings.push(`${busy} of the objects that were looked at have work under way, and keep their code until that has ended`)
   if (!trial.isOrdered) warnings.push(OLDER_KEEPER)
   if (trial.route.isIncomplete) warnings.push(INCOMPLETE)
+  if (trial.route.skipsFaulty) warnings.push(SKIPS_FAULTY)
   return { ...counts, ...joinReports(reports, warnings) }
 }
 

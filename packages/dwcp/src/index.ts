@@ -193,6 +193,8 @@ export type {
   SignedItem,
   SigningDomain,
   Snapshot,
+  SnapshotCare,
+  SnapshotFile,
   SnapshotOrder,
   SnapshotStore,
   StateChunk,

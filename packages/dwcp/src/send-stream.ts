@@ -6,10 +6,15 @@ const SILENCE_MS = 30_000
 /** Sends a large file to a node, and gives up if that node stands still, since it would otherwise hold the file's source for ever. */
 export async function sendStream(
   { clock, transport }: { readonly clock: Clock; readonly transport: MessageTransport },
-  { channel, signal, to }: { readonly to: NodeId; readonly channel: string; readonly signal: AbortSignal },
+  {
+    channel,
+    isBulk,
+    signal,
+    to,
+  }: { readonly to: NodeId; readonly channel: string; readonly isBulk?: boolean; readonly signal: AbortSignal },
   source: Parameters<MessageTransport['sendObject']>[2],
 ): Promise<void> {
   using ending = new LinkedAbort(signal)
   const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
-  await transport.sendObject(to, channel, source, { class: 'migration', signal: ending.signal, onProgress })
+  await transport.sendObject(to, channel, source, { class: isBulk ? 'bulk' : 'migration', signal: ending.signal, onProgress })
 }

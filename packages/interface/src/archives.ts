@@ -85,8 +85,47 @@ export interface SnapshotOrder extends Pick<Snapshot, 'name' | 'description' | '
   readonly signal: AbortSignal
 }
 
+/** A file that a snapshot needs, as one node offers it to another. */
+export interface SnapshotFile {
+  /** Names its content, on all nodes alike. */
+  readonly state: string
+  /** Absent if it is offered only because others build on it. */
+  readonly name?: string | undefined
+  /** The state on which it builds. */
+  readonly since?: string | undefined
+  readonly sizeBytes: number
+  readonly usedMs: number
+}
+
+/** What a node does with its snapshots in the background. None of it holds up an order, and a deletion makes it reject. */
+export interface SnapshotCare {
+  /** Reads all files of a workload's snapshots, so that `list` shows their damage. It awaits `pace` for each piece. */
+  verify(id: WorkloadId, pace: (bytes: number) => Promise<void>, signal: AbortSignal): Promise<void>
+  /** Gives these snapshots to another node, and deletes those whose states `give` returns from that node's `accept`. */
+  handOver(
+    id: WorkloadId,
+    names: readonly string[],
+    give: (files: readonly SnapshotFile[], signal: AbortSignal) => Promise<readonly string[]>,
+    signal: AbortSignal,
+  ): Promise<void>
+  /** Gives `sink` the file of a state, byte for byte. */
+  send(id: WorkloadId, state: string, sink: ArchiveSink, signal: AbortSignal): Promise<void>
+  /**
+   * Fetches the files that are missing or damaged here, if there is room for all. It leaves out a snapshot whose name another one has.
+   * @returns the states of the snapshots that are now synced and verified here
+   */
+  accept(
+    id: WorkloadId,
+    files: readonly SnapshotFile[],
+    fetch: (state: string, keep: (bytes: StoredBytes) => Promise<void>, signal: AbortSignal) => Promise<unknown>,
+    signal: AbortSignal,
+  ): Promise<readonly string[]>
+}
+
 /** The snapshots that one node keeps. Their workloads may be on any node. */
 export interface SnapshotStore {
+  /** Without it, they are not verified in the background, and stay where they are. */
+  readonly care?: SnapshotCare
   /** Lists those of one workload or of all, the oldest first. */
   list(id?: WorkloadId): Promise<readonly Snapshot[]>
   /** @returns what the snapshot lacks, for a person */
@@ -98,8 +137,11 @@ export interface SnapshotStore {
     sink: ArchiveSink,
     options: { readonly isRestore: boolean; readonly signal: AbortSignal },
   ): Promise<void>
-  /** Deletes one snapshot, or without a name all. That needs no room. @returns why some of its room is still taken, if it is */
-  delete(id: WorkloadId, name: string | undefined, signal: AbortSignal): Promise<string | undefined>
+  /**
+   * Deletes one snapshot, or without a name all. That needs no room. With `takenMs`, it deletes only one of that time, and misses none.
+   * @returns why some of its room is still taken, if it is
+   */
+  delete(id: WorkloadId, name: string | undefined, signal: AbortSignal, takenMs?: number): Promise<string | undefined>
 }
 
 /** Backs up and restores the workloads of a kind that has disks. An archive holds all disks of one as they were at one moment. */

@@ -8,6 +8,8 @@ export type {
   ArchiveSink,
   ArchiveStore,
   Snapshot,
+  SnapshotCare,
+  SnapshotFile,
   SnapshotOrder,
   SnapshotStore,
 } from './archives.js'

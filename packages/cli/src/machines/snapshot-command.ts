@@ -35,6 +35,7 @@ interface Listed {
   readonly description?: string
   readonly isOfFormerDisks: boolean
   readonly problem?: string
+  readonly stays?: string
 }
 
 interface Done {
@@ -59,7 +60,7 @@ export function addSnapshotCommand(program: Command): void {
     .command('snapshot')
     .summary('take, list, restore and delete the snapshots of a machine, and clone it')
     .description(
-      'A snapshot has the disks of a virtual machine as they were at one moment, without its memory. It stays on the node that has stored it, so it is no backup.',
+      'A snapshot has the disks of a virtual machine as they were at one moment, without its memory. It follows its machine from node to node, but has only one copy, so it is no backup.',
     )
   const command = (name: string): Command => addDirectoryFlag(snapshot.command(name))
   command('take')
@@ -122,7 +123,12 @@ async function list(workload: string | undefined, { dir }: DirectoryFlags, { out
   const answer = await call(taker, 'snapshot.list', { workload })
   const { snapshots, unanswered } = answerWith<{ snapshots: readonly Listed[]; unanswered: readonly string[] }>(answer, 'snapshots')
   const rows = snapshots.map((one) => {
-    const remarks = [one.problem && `damaged: ${one.problem}`, one.isOfFormerDisks && 'of a deleted machine', one.description]
+    const remarks = [
+      one.problem && `damaged: ${one.problem}`,
+      one.stays && `stays, since ${one.stays}`,
+      one.isOfFormerDisks && 'of a deleted machine',
+      one.description,
+    ]
     return [one.workload, one.name, `${one.time.slice(0, 19)}Z`, formatBytes(one.storedBytes), one.node, remarks.filter(Boolean).join('; ')]
   })
   const none = workload === undefined ? 'there is no snapshot' : `there is no snapshot of ${workload}`

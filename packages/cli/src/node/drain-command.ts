@@ -30,7 +30,7 @@ export function addDrainCommand(program: Command): void {
   addDirectoryFlag(program.command('drain'))
     .summary('move all workloads away from a node')
     .description(
-      'Moves all workloads of a node, and the replicas that it holds, to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay, or if the group needs this node because another voter is down. Ctrl-C cancels the drain.',
+      'Moves all workloads of a node, the replicas that it holds, and the snapshots of its machines to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay, or if the group needs this node because another voter is down. Ctrl-C cancels the drain.',
     )
     .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')

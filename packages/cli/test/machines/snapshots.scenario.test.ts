@@ -51,7 +51,8 @@ test.skipIf(problem !== undefined)(
       await on('a', 'start --machine db --data-disk logs:4MiB')
       const main = join(folders.today, 'packages', 'cli', 'dist', 'main.js')
       const drained = await run(process.execPath, [main, 'drain', '--dir', directoryOf('a')])
-      expect(drained.stderr).toContain('the snapshots of db stay on this node')
+      expect(drained.stderr).not.toContain('snapshots')
+      expect(await on('a', 'snapshot list')).toMatch(/\ndb +one .* b +first\n$/)
       await expect(on('b', 'snapshot restore db one')).rejects.toThrow('will be lost. Confirm it with --yes')
       expect(await rawOf('b', 'db', 'disk-logs')).toHaveLength(4 << 20)
       expect(await on('b', 'snapshot restore db one --yes')).toBe('db has the disks of one, and runs on b\n')
@@ -59,7 +60,12 @@ test.skipIf(problem !== undefined)(
       expect(await rawOf('b', 'db', 'cloud-init')).toBe(seeds[0])
 
       expect(await on('b', 'snapshot take db two')).toMatch(/ on b\n/)
-      expect(await on('b', 'snapshot delete db one')).toBe('deleted the snapshot one of db on a\n')
+      expect(await on('b', 'snapshot delete db one')).toBe('deleted the snapshot one of db on b\n')
+
+      await on('b', 'stop db --timeout 0s')
+      await on('b', 'delete-disks db --on b --yes')
+      const left = await run(process.execPath, [main, 'drain', '--dir', directoryOf('b')]).catch((error: { stderr: string }) => error)
+      expect(left.stderr).toContain('the snapshots of db stay on this node')
     } finally {
       for (const pid of processesIn(directoryOf(''))) process.kill(pid, 'SIGKILL')
     }

@@ -1,6 +1,7 @@
 import { LinkedAbort, messageOf, SerialQueue, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type CopyCheck, type CopyVerdict, DwcpError, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
 import type { Keepers } from '@dwcp/migration/durable'
+import { VERIFY_BYTES_PER_SECOND } from '../limits.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import type { CopyFinding, CopyStatus } from './copy-types.js'
 import type { DurableParts } from './durable-parts.js'
@@ -27,7 +28,6 @@ interface Known extends Pick<CopyVerdict, 'difference' | 'verifiedMs' | 'written
 const PAUSE_MS = { files: 3_000, bytes: 15_000 } as const
 /** How long a sleeper's copy is left out of the rounds once it was found good. With the rests of a node, that is a minute for its files. */
 const SLEEPER_MS = { files: 45_000, bytes: 86_400_000 } as const
-const VERIFY_BYTES_PER_SECOND = 8 << 20
 /** What opening the files of a copy counts as, so that the rate also bounds the work for many small copies. */
 const COPY_BYTES = 256 << 10
 /** A look at the files rests this long after each copy. */

@@ -107,7 +107,7 @@ export class Checkpoints implements Disposable {
       using pipe = opening ? await (await import('@dwcp/migration/durable')).openPeerPipe(this.#parts, to, opening) : undefined
       using _stop = onAbort(ending.signal, () => pipe?.[Symbol.dispose]())
       const stream = pipe && lanes && sendThrough ? withHead(Buffer.from(lanes), sendThrough(pipe)) : withHead(Buffer.from(ticket), bytes)
-      await sendStream(this.#parts, { to, channel: CHANNEL, signal: ending.signal }, { stream })
+      await sendStream(this.#parts, { to, channel: CHANNEL, isBulk: archive?.file !== undefined, signal: ending.signal }, { stream })
     }
     await this.#copy(workload, sink, ending.signal, archive)
   }

@@ -95,6 +95,8 @@ const FEATURES = [
   'steps-of-sleepers',
   // It takes `doubt-copies`.
   'doubted-copies',
+  // It publishes which snapshots it has, and accepts those of its machines from other nodes.
+  'following-snapshots',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -72,6 +72,7 @@ export interface NodeMetadata {
 export type FleetRecord =
   | { readonly workload: Omit<PublishedWorkload, 'node'> }
   | { readonly disks: DiskRecord }
+  | { readonly snapshots: HeldSnapshots }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
   | { readonly relayed: readonly Omit<RelayedLink, 'from'>[] }
   | { readonly unreachable: readonly Omit<UnreachablePair, 'from'>[] }
@@ -79,6 +80,12 @@ export type FleetRecord =
   | { readonly warnings: readonly Warning[]; readonly unloaded?: readonly Unloaded[] }
   | { readonly members: readonly NodeId[] }
   | { readonly traits: Readonly<Record<string, HostTraits>> }
+
+/** The snapshots that a node has of one machine, by the times at which they were taken. */
+export interface HeldSnapshots {
+  readonly workload: WorkloadId
+  readonly takenMs: readonly number[]
+}
 
 /** The record of a workload that its node has told directly. `number` orders it among that node's other records and its writes. */
 export interface EarlyRecord {
@@ -109,6 +116,8 @@ export interface ArchiveRequest {
   readonly since?: string
   readonly use?: 'snapshot' | 'clone'
   readonly snapshot?: string
+  /** The state of a snapshot whose file is wanted as it is. */
+  readonly file?: string
 }
 
 /** What one node asks of another. The table of operations has the schemas. */
@@ -321,6 +330,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
     unloaded: v.exactOptional(v.array(v.object({ id: Name, status: Status }))),
   }),
   v.object({ disks: DiskRecordSchema }),
+  v.object({ snapshots: v.object({ workload: Name, takenMs: v.array(Amount) }) }),
   v.object({ members: v.array(Name) }),
   v.object({ traits: v.record(Name, v.record(Name, v.string())) }),
 ])

@@ -196,6 +196,8 @@ export interface NodeFleet {
   workloads(): readonly FleetWorkload[]
   /** The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. */
   off(): readonly OffWorkloadStatus[]
+  /** Which nodes have snapshots of which machines. Those nodes may be gone. One of 3.3.0 does not tell. */
+  snapshotHolders?(): readonly { readonly workload: WorkloadId; readonly node: NodeId }[]
   /** The measured links of all nodes that are not gone. */
   links(): readonly FleetLinkStatus[]
   /** The relayed links between neighbours in gossip and between nodes that work together, each once. A node reports up to 16. */

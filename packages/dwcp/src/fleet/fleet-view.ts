@@ -12,7 +12,7 @@ import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-sta
 import type { NodeDisks } from './disk-records.js'
 import type { EarlyRecords } from './early-records.js'
 import { type Feature, supports } from './features.js'
-import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
+import { type FleetRecord, type HeldSnapshots, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
 import { diskInWords, WAITS_FOR_DISK } from './node-filter.js'
 import { STARVED } from './starvation-watch.js'
@@ -127,6 +127,12 @@ export class FleetView implements Disposable {
   /** The disks that other nodes have published, whether these are gone or not. */
   disks(): readonly NodeDisks[] {
     return this.#ofOthers('disks').flatMap(([node, one]) => ('disks' in one ? [{ ...one.disks, node }] : []))
+  }
+
+  /** The snapshots of this node, and those that the others have published, whether these are gone or not. */
+  snapshots(): readonly (HeldSnapshots & { readonly node: NodeId })[] {
+    const own = [...this.#parts.ownRecords('snapshots').values()].map((record) => [this.#self, record] as const)
+    return [...own, ...this.#ofOthers('snapshots')].flatMap(([node, one]) => ('snapshots' in one ? [{ ...one.snapshots, node }] : []))
   }
 
   /** What the nodes that are not gone say is wrong with them. */

@@ -39,6 +39,8 @@ export interface DrainReport {
   readonly copies: readonly WorkloadId[]
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */
   readonly degraded?: readonly WorkloadId[]
+  /** The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not look. */
+  readonly snapshots?: readonly WorkloadId[]
   /** Present with `shutdownTimeoutMs`: what has become of each machine that has not moved. One is `left` if its move cannot be settled. */
   readonly shutDown?: readonly { readonly workload: WorkloadId; readonly outcome: 'shut down' | 'plug pulled' | 'left' }[]
   /** The machines with open connections through this node, if there are any. Those end when the node closes. */

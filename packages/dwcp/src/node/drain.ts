@@ -3,6 +3,7 @@ import { LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted 
 import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
+import type { SnapshotCustody } from '../kinds/machines/snapshot-custody.js'
 import { statusInWords } from '../workloads/workload-status.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { Mover } from './mover.js'
@@ -15,6 +16,7 @@ interface DrainParts
   readonly scheduler: Pick<Scheduler, 'keeperCandidates'>
   readonly mover: Pick<Mover, 'moveAway'>
   readonly disks: FleetDisks
+  readonly snapshots: Pick<SnapshotCustody, 'drain'>
   readonly doors: () => readonly DoorStatus[]
 }
 
@@ -45,7 +47,7 @@ export class Drain {
 
   async run(): Promise<DrainReport> {
     const { clock, closing } = this.#parts
-    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
+    const { only, shutdownTimeoutMs, signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
     using ending = new LinkedAbort(signal, closing)
     setMaxListeners(0, ending.signal)
     if (timeoutMs < 2 ** 31) ending.abortAfter(clock, timeoutMs, () => new Error(`it did not move within ${timeoutMs} ms`))
@@ -56,9 +58,12 @@ export class Drain {
     // A copy may have become a workload meanwhile, by a take-over.
     await this.#moveAll(ending.signal)
     const degraded = await this.#findDegraded(counts, ending.signal)
+    // A node that is about to close waits for no snapshots. They follow when it is back.
+    const isClosing = only !== undefined || shutdownTimeoutMs !== undefined
+    const snapshots = isClosing ? [] : await this.#parts.snapshots.drain(this.#moved, ending.signal)
     for (const each of [signal, closing]) each?.throwIfAborted()
     this.#notify()
-    return { ...this.#report(), ...(degraded.length > 0 && { degraded }) }
+    return { ...this.#report(), ...(degraded.length > 0 && { degraded }), ...(snapshots.length > 0 && { snapshots }) }
   }
 
   async #moveAll(signal: AbortSignal): Promise<void> {

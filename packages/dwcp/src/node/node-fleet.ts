@@ -24,6 +24,7 @@ import { WorkloadNames } from '../fleet/workload-names.js'
 import { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { doorProblems, openGuestNetworks } from '../kinds/machines/guest-networks.js'
 import type { LocalDisks } from '../kinds/machines/local-disks.js'
+import { SnapshotCustody } from '../kinds/machines/snapshot-custody.js'
 import { WantedMachines } from '../kinds/machines/wanted/wanted-machines.js'
 import { membersOf } from '../membership/group-members.js'
 import { MigrationTargets } from '../scheduling/migration-targets.js'
@@ -52,6 +53,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly calls: FleetCalls
   readonly names: WorkloadNames
   readonly disks: FleetDisks
+  readonly snapshots: SnapshotCustody
   readonly wanted: WantedMachines
   readonly checkpoints: Checkpoints
   readonly restores: StateRestores
@@ -95,6 +97,7 @@ export function openFleet(
   // This is asked anew each time, so that a node which has just joined passes its check at once.
   const notJoined = (): string | undefined => (sources.membership.members().length > 0 ? undefined : whyNotJoined(network, joinAnswers))
   let traits: FleetMember['traits']
+  const snapshots = new SnapshotCustody({ ...context, migrator }, sources.shared)
   const viewParts = {
     ...sources,
     network,
@@ -110,6 +113,7 @@ export function openFleet(
       if (has('links', 'nodes')) for (const entry of linkRecords(network, has('links'))) records.set(...entry)
       if (has('links-relayed', 'links-unreachable')) for (const entry of reach.records()) records.set(...entry)
       if (has('disks')) for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
+      if (has('snapshots')) for (const held of snapshots.records()) records.set(`snapshots/${held.workload}`, { snapshots: held })
       if (traits !== undefined) records.set('traits', { traits })
       return has('members') && group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
     },
@@ -189,6 +193,8 @@ export function openFleet(
   const wanted = new WantedMachines({ ...shared, self: options.id, names, starter })
   changes.follow((change) => change.kind === 'workload' && wanted.review(change.workload))
   own(context.warnings.add(() => wanted.problems()))
+  snapshots.start({ view, calls, disks, publisher })
+  own(context.warnings.add(() => snapshots.problems()))
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
   const { doors, problems: guestProblems } = own(
     openGuestNetworks({
@@ -217,6 +223,7 @@ export function openFleet(
     calls,
     names,
     disks,
+    snapshots,
     wanted,
     flagExchange,
     launches,

@@ -122,7 +122,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * @defaultValue 4 GiB, and 16 GiB for those files
    */
   readonly baselineStoreBytes?: number
-  /** How fast the copies of durable workloads are read and verified in the background. With 0 they are not. @defaultValue 8 MiB */
+  /** How fast the copies of durable workloads are verified in the background, and snapshots too. With 0 they are not. @defaultValue 8 MiB */
   readonly verifyBytesPerSecond?: number
   /** How many bytes of the eventual shared state one node may write. Give all nodes the same. @defaultValue 64 MiB */
   readonly stateBytes?: number

@@ -125,6 +125,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       nodes: (only) => (only === undefined ? view.nodes() : view.named(only)),
       workloads: () => statuses.published(),
       off: () => statuses.off(),
+      snapshotHolders: () => view.snapshots().map(({ node, workload }) => ({ workload, node })),
       links: () => view.links(),
       relayed: () => view.relayed(),
       unreachable: () => view.unreachable(),

@@ -110,6 +110,7 @@ export const PEER_OPERATIONS: Operations = {
           since: v.exactOptional(Name),
           use: v.exactOptional(v.picklist(['snapshot', 'clone'])),
           snapshot: v.exactOptional(Name),
+          file: v.exactOptional(Name),
         }),
       ),
     }),

@@ -1,6 +1,6 @@
 // Snapshots and clones of real QEMU machines.
 import { existsSync } from 'node:fs'
-import { readdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { cp, open, readdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { machineDirectory } from '@dwcp/migration/qemu'
@@ -25,6 +25,11 @@ const call = <Result = Listed>(site: Site, verb: string, args: object = {}, call
   site.node.operations.call(`snapshot.${verb}`, { workload: 'vm', ...args }, caller) as Promise<Result>
 const list = async (site: Site): Promise<readonly Listed[]> => (await call<{ snapshots: Listed[] }>(site, 'list')).snapshots
 
+const placesOn = async (site: Site): Promise<readonly string[]> => (await list(site)).map(({ name, node }) => `${name} on ${node}`)
+const folderOf = (site: Site): string => machineDirectory(join(dirname(site.directory), '.snapshots'), 'vm')
+const problemsOn = ({ node }: Site): readonly string[] =>
+  node.fleet.reportedProblems?.().flatMap(({ kind, message }) => (kind === 'snapshot' ? [message] : [])) ?? []
+
 async function doorsOf({ node }: Site): Promise<readonly number[]> {
   const { doors } = (await node.operations.call('status')) as { doors: { ports: { port: number; problem?: string }[] }[] }
   return doors.flatMap(({ ports }) => ports.filter(({ problem }) => problem === undefined).map(({ port }) => port))
@@ -35,7 +40,7 @@ async function write(site: Site, byte: number): Promise<void> {
   await site.onDisk('flush')
 }
 
-test('later snapshots store only the changes, on the node of their machine, and each is restored from any node', OPTIONS, async () => {
+test('later snapshots store only the changes, follow their machine, and each is restored from any node', OPTIONS, async () => {
   const [a, b] = await twoSites()
   await runAndWrite(a, 1)
   const pid = await a.pid()
@@ -44,7 +49,8 @@ test('later snapshots store only the changes, on the node of their machine, and 
   taken.push(await call(a, 'take', { name: 'two' }))
   expect(await a.pid()).toBe(pid)
   await a.expectRunning()
-  await a.node.fleet.migrate('vm', 'b')
+  await a.node.fleet.migrate('vm', 'b', { exceedDowntime: true })
+  await expect.poll(() => a.node.fleet.snapshotHolders?.(), SOON).toEqual([{ workload: 'vm', node: 'b' }])
   await write(b, 3)
   taken.push(await call(b, 'take', { name: 'three' }))
   await write(b, 4)
@@ -53,7 +59,7 @@ test('later snapshots store only the changes, on the node of their machine, and 
   expect(taken.map(({ node, storedBytes }) => [node, Math.floor(storedBytes / 4096)])).toEqual([
     ['a', 256],
     ['a', 1],
-    ['b', 256],
+    ['b', 1],
     ['b', 1],
   ])
   await expect(call(b, 'take', { name: 'one' })).rejects.toThrow('delete it, or choose another name')
@@ -65,9 +71,9 @@ test('later snapshots store only the changes, on the node of their machine, and 
   expect(await call(a, 'restore', { name: 'two' })).toMatchObject({ node: 'b', isRunning: true, notes: [] })
   await b.expectRunning()
   expect(byteOf(b)).toBe(2)
-  expect((await call(b, 'take', { name: 'five' })).storedBytes).toBeLessThan(2 * 4096)
+  expect((await call(b, 'take', { name: 'five' })).storedBytes).toBeLessThan(4096)
   // The old copy on a is in the way of nothing.
-  await b.node.fleet.migrate('vm', 'a')
+  await b.node.fleet.migrate('vm', 'a', { exceedDowntime: true })
   expect(byteOf(a)).toBe(2)
 
   await stop(a)
@@ -75,7 +81,67 @@ test('later snapshots store only the changes, on the node of their machine, and 
     effects: expect.arrayContaining([expect.stringMatching(/snapshot five of vm .* would be deleted/)]),
   })
   await b.node.operations.call('delete-disks', { workload: 'vm' })
-  expect([await list(b), await readdir(join(dirname(a.directory), '.snapshots'))]).toEqual([[], []])
+  expect([await list(b), existsSync(folderOf(a)), existsSync(folderOf(b))]).toEqual([[], false, false])
+})
+
+test('a drain carries snapshots, and what a crash has left on both nodes is listed and deleted as one', OPTIONS, async () => {
+  const [a, b] = await twoSites()
+  await runAndWrite(a, 1)
+  for (const name of ['one', 'two', 'three']) await call(a, 'take', { name })
+  const saved = join(a.definitions, 'saved')
+  await cp(folderOf(a), saved, { recursive: true })
+  expect(await a.node.drain()).not.toHaveProperty('snapshots')
+  expect([await placesOn(a), existsSync(folderOf(a))]).toEqual([['one on b', 'two on b', 'three on b'], false])
+
+  b.node.fleet.setDraining(true)
+  await cp(saved, folderOf(a), { recursive: true })
+  await a.restart()
+  await expect.poll(() => a.node.fleet.nodes('b')[0]?.isDraining, SOON).toBe(true)
+  await expect.poll(() => placesOn(a), SOON).toEqual(['one on b', 'two on b', 'three on b'])
+  await call(a, 'delete', { name: 'one' })
+  await call(a, 'delete', { name: 'three', on: 'a' })
+  expect(await a.node.drain()).toMatchObject({ snapshots: ['vm'] })
+  expect(await call(a, 'list', { isLocal: true })).toMatchObject({
+    snapshots: [{ name: 'two', stays: 'b may not have them: it is draining' }],
+  })
+  b.node.fleet.setDraining(false)
+  await expect.poll(() => existsSync(folderOf(a)), SOON).toBe(false)
+  expect(await placesOn(b)).toEqual(['two on b', 'three on b'])
+})
+
+test('a shutdown does not wait for snapshots, and damage or a name that is taken shows as a problem', OPTIONS, async () => {
+  const [a, b] = await twoSites()
+  await runAndWrite(a, 1)
+  await call(a, 'take', { name: 'one' })
+  expect(await a.node.drain({ timeoutMs: 30_000, shutdownTimeoutMs: 0 })).toMatchObject({ moved: [{ to: 'b' }] })
+  await a.node.close()
+  expect(await readdir(folderOf(a))).toEqual([expect.stringContaining('.one.')])
+  await write(b, 2)
+  await call(b, 'take', { name: 'one' })
+  await a.restart()
+  await expect.poll(() => problemsOn(b), SOON).toEqual([expect.stringContaining('b has another snapshot named one')])
+
+  await using file = await open(join(folderOf(b), String((await readdir(folderOf(b)))[0])), 'r+')
+  await file.write(Buffer.of(9), 0, 1, 8192)
+  await expect.poll(() => problemsOn(b), SOON).toContainEqual(expect.stringContaining('snapshots of vm are damaged'))
+  await call(b, 'delete', { name: 'one', on: 'b' })
+  await expect.poll(async () => [await placesOn(b), problemsOn(b)], SOON).toEqual([['one on b'], []])
+  await call(b, 'restore', { name: 'one' })
+  expect(byteOf(b)).toBe(1)
+})
+
+test('after a failover, snapshots follow when their node is back', OPTIONS, async () => {
+  const trio = await openTrio()
+  const [a] = trio.sites
+  await eventually(() => start(a, { durable: { replicas: 1 } }))
+  const heir = trio.named((await whole(a))[0])
+  await write(a, 1)
+  await call(a, 'take', { name: 'one' })
+  await killHost(a)
+  await expect.poll(() => heir.node.workloads()[0]?.state, SOON).toBe('running')
+  await a.restart()
+  await expect.poll(() => existsSync(folderOf(a)), SOON).toBe(false)
+  expect(await placesOn(heir)).toEqual([`one on ${heir.node.id}`])
 })
 
 test('a restore that fails or is cancelled leaves the guest running, and a tenant reaches no foreign snapshot', OPTIONS, async () => {
@@ -147,15 +213,16 @@ test('a durable machine is restored after a failover, and no replica brings back
   await eventually(() => start(a, { durable: { replicas: 2, whenFewer: 'go on' } }))
   await whole(a)
   await write(a, 1)
-  await call(c, 'take', { name: 'one' })
-  await a.node.fleet.migrate('vm', 'b')
+  await a.node.fleet.migrate('vm', 'b', { exceedDowntime: true })
   await whole(b)
-  await write(b, 2)
   await answer(b)
   await killHost(b)
   const ownerOf = (): Site | undefined => [a, c].find(({ node }) => node.workload('vm', 'qemu') !== undefined)
   await expect.poll(() => ownerOf()?.node.workloads()[0]?.state, SOON).toBe('running')
   const [owner, other] = ownerOf() === a ? [a, c] : [c, a]
+  await call(other, 'take', { name: 'one' })
+  await write(owner, 2)
+  await answer(owner)
   expect(await call(other, 'restore', { name: 'one' })).toMatchObject({ node: owner.node.id, isRunning: true })
   expect(byteOf(owner)).toBe(1)
   await expect.poll(() => owner.node.workloads()[0]?.durable?.keepers.length, SOON).toBe(2)

@@ -29,6 +29,7 @@ import type { Room } from '../../fleet/room.js'
 import type { WorkloadTable } from '../../workloads/workload-table.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
+import { afterMoves } from './snapshot-custody.js'
 import { type Note, noteText, parseNote } from './wanted-note.js'
 
 /** What the disks use of their node. */
@@ -38,7 +39,7 @@ export interface DiskParts {
   readonly room: Room
   readonly table: WorkloadTable
   readonly ownership: OwnershipLedger
-  readonly migrator: Pick<Migrator, 'arrival' | 'phase'>
+  readonly migrator: Pick<Migrator, 'arrival' | 'isBusy' | 'phase'>
   readonly codec: Pick<PageCodec, 'forget'>
   readonly changes: { follow(listener: (change: { readonly kind: string; readonly workload?: WorkloadId }) => void): void }
   readonly closing: AbortSignal
@@ -221,11 +222,15 @@ export class LocalDisks implements Disposable {
   }
 
   /** Gives `sink` the archive of a workload, on or off, or of its `snapshot`. @throws `ERR_CORE_DISKS` while it moves, or if it is not here */
-  async archive(workload: WorkloadId, sink: ArchiveSink, { snapshot, ...options }: ArchiveOptions & ArchiveRequest): Promise<void> {
+  async archive(workload: WorkloadId, sink: ArchiveSink, { file, snapshot, ...options }: ArchiveOptions & ArchiveRequest): Promise<void> {
     const { kinds, migrator, options: own, table } = this.#parts
     const refusal = (why: string): DwcpError => new DwcpError('ERR_CORE_DISKS', why, { details: { workload } })
+    const snapshots = kinds.find(MACHINE_KIND)?.archives?.snapshots
+    if (file !== undefined) {
+      if (snapshots?.care === undefined) throw refusal(`${own.id} gives no snapshots away`)
+      return snapshots.care.send(workload, file, (bytes, signal) => sink(afterMoves(bytes, this.#parts, signal), signal), options.signal)
+    }
     if (snapshot !== undefined) {
-      const snapshots = kinds.require(MACHINE_KIND).archives?.snapshots
       if (snapshots === undefined) throw refusal(`${own.id} keeps no snapshots`)
       return snapshots.read(workload, snapshot, sink, { isRestore: options.use !== 'clone', signal: options.signal })
     }

@@ -1,14 +1,28 @@
 // Seeded histories of snapshots, against a model that keeps each as plain pages.
 
+import { cpSync } from 'node:fs'
+import type * as promises from 'node:fs/promises'
 import { mkdtemp, open, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { seededIntegers } from '@dwcp/base'
+import type { SnapshotFile } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { machineDirectory } from '../machine-files.ts'
 import { type ArchiveHead, ArchiveReader, type Batch, type Piece, writeArchive } from './archive-format.ts'
 import { MachineSnapshots } from './machine-snapshots.ts'
+
+const watch = vi.hoisted(() => ({ onStep: (): void => undefined }))
+// The calls are the real ones. A test only learns of each moment at which a crash would leave other names behind.
+vi.mock('node:fs/promises', async (original) => {
+  const real = await original<typeof promises>()
+  return {
+    ...real,
+    rename: (...call: Parameters<typeof real.rename>) => real.rename(...call).then(watch.onStep),
+    rm: (...call: Parameters<typeof real.rm>) => real.rm(...call).then(watch.onStep),
+  }
+})
 
 /** For each page its byte, which is 0 for zeros and undefined where the base shows. */
 type Pages = readonly (number | undefined)[]
@@ -152,4 +166,150 @@ test('a damaged snapshot is neither restored nor built on, and can be deleted', 
   expect((await store.list('db')).find(({ name }) => name === 'one')?.problem).toMatch('cannot be read')
   await store.delete('db', 'one', signal)
   expect([await read('two'), (await readdir(folder)).length]).toEqual([filled(1), 1])
+})
+
+type Store = Awaited<ReturnType<typeof openStore>>
+type Hook = (files: readonly SnapshotFile[]) => unknown
+
+const namesOn = async ({ store }: Store): Promise<readonly string[]> => (await store.list('db')).map(({ name }) => name).sort()
+
+async function carry(from: Store, to: Store, { onPiece, onKept }: { onPiece?: Hook; onKept?: Hook } = {}): Promise<void> {
+  const give = async (files: readonly SnapshotFile[]): Promise<readonly string[]> => {
+    async function* watched(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+      for await (const piece of bytes) {
+        yield piece.subarray(0, 100)
+        await onPiece?.(files)
+        yield piece.subarray(100)
+      }
+    }
+    const kept = await to.store.accept(
+      'db',
+      files,
+      (state, keep) => from.store.send('db', state, (bytes) => keep(watched(bytes)), signal),
+      signal,
+    )
+    await onKept?.(files)
+    return kept
+  }
+  await from.store.handOver('db', await namesOn(from), give, signal)
+}
+
+const TREE = { left: filled(1).with(1, 2), leaf: filled(1).with(1, 2).with(2, 3), right: filled(1).with(3, 4) }
+
+/** Its root is deleted, and stays since two build on it. */
+async function openTree(): Promise<Store> {
+  const tree = await openStore()
+  await tree.take('root', undefined, [filled(1)])
+  await tree.take('left', 'root', [TREE.left])
+  await tree.take('leaf', 'left', [TREE.leaf])
+  await tree.take('right', 'root', [TREE.right])
+  await tree.store.delete('db', 'root', signal)
+  return tree
+}
+
+async function expectTree(site: Store, names: readonly string[] = Object.keys(TREE)): Promise<void> {
+  const found = await Promise.all((await namesOn(site)).map(async (name) => [name, await site.read(name)]))
+  expect(found).toEqual(
+    Object.entries(TREE)
+      .filter(([name]) => names.includes(name))
+      .sort(([one], [other]) => one.localeCompare(other)),
+  )
+}
+
+async function rot({ folder }: Store, name: string): Promise<void> {
+  await using file = await open(join(folder, String((await readdir(folder)).find((one) => one.includes(name)))), 'r+')
+  await file.write(Buffer.of(9), 0, 1, (await file.stat()).size - 100)
+}
+
+test('a crash at any step of a transfer loses no snapshot, and the next transfer leaves each once', { timeout: 60_000 }, async () => {
+  const a = await openTree()
+  const b = await openStore()
+  const crashes = await openStore()
+  const before = await a.store.list('db')
+  let steps = 0
+  const crash = (): void => {
+    for (const [side, { directory }] of [a, b].entries())
+      cpSync(directory, join(crashes.directory, `${steps}-${side}`), { recursive: true, preserveTimestamps: true })
+    steps++
+  }
+  watch.onStep = crash
+  await carry(a, b, { onPiece: crash, onKept: crash }).finally(() => (watch.onStep = () => undefined))
+  expect(await b.store.list('db')).toEqual(before)
+  // Each of four files is written, named, renamed and removed.
+  expect(steps).toBeGreaterThanOrEqual(16)
+  for (let step = 0; step < steps; step++) {
+    const sites = [await openStore(), await openStore()] as const
+    for (const [side, { directory }] of sites.entries()) cpSync(join(crashes.directory, `${step}-${side}`), directory, { recursive: true })
+    const names = await Promise.all(sites.map(namesOn))
+    expect(new Set(names.flat()), `after step ${step}`).toEqual(new Set(Object.keys(TREE)))
+    for (const [side, site] of sites.entries()) await expectTree(site, names[side])
+    await carry(...sites)
+    await expectTree(sites[1])
+    expect([await readdir(sites[1].folder), await readdir(dirname(sites[0].folder))]).toMatchObject([{ length: 4 }, []])
+  }
+})
+
+test('a copy that has rotted since an earlier transfer is replaced before the other is deleted', async () => {
+  const a = await openTree()
+  const b = await openStore()
+  await expect(carry(a, b, { onKept: () => Promise.reject(new Error('no answer')) })).rejects.toThrow('no answer')
+  await rot(b, 'deleted')
+  // This merges the files of one node, so that they differ from the other's.
+  await a.store.delete('db', 'left', signal)
+  await carry(a, b)
+  await expectTree(b)
+  await expectTree(a, [])
+})
+
+test('damage is found without a restore, shows in all that builds on it, and is not handed over', async () => {
+  const a = await openTree()
+  const b = await openStore()
+  const damaged = async (): Promise<readonly string[]> => (await a.store.list()).flatMap(({ name, problem }) => (problem ? [name] : []))
+  await rot(a, 'left')
+  expect(await damaged()).toEqual([])
+  await a.store.verify('db', async () => undefined, signal)
+  expect(await damaged()).toEqual(['left', 'leaf'])
+  await expect(carry(a, b)).rejects.toThrow('gone or damaged')
+  expect([await namesOn(a), (await namesOn(b)).filter((name) => name !== 'right')]).toEqual([['leaf', 'left', 'right'], []])
+})
+
+test('a snapshot whose name is taken stays, and those that build on it go', async () => {
+  const a = await openTree()
+  const b = await openStore()
+  await b.take('left', undefined, [filled(7)])
+  await carry(a, b)
+  await expectTree(a, ['left'])
+  expect([await b.read('left'), await b.read('leaf')]).toEqual([filled(7), TREE.leaf])
+  await b.store.delete('db', 'left', signal)
+  await carry(a, b)
+  await expectTree(b)
+})
+
+test('two nodes that hand the same snapshots to each other do not both delete them', async () => {
+  const a = await openTree()
+  const b = await openStore()
+  await expect(carry(a, b, { onKept: () => carry(b, a) })).rejects.toThrow('have changed meanwhile')
+  await expectTree(a)
+  await expectTree(b, [])
+})
+
+test('a snapshot that is deleted while it is on its way does not arrive', async () => {
+  const a = await openTree()
+  const b = await openStore()
+  const takenMs = (await a.store.list('db')).find(({ name }) => name === 'right')?.takenMs
+  let pieces = 0
+  const onPiece = async (files: readonly SnapshotFile[]): Promise<void> => {
+    if (files[pieces++]?.name === 'right') for (const { store } of [a, b]) await store.delete('db', 'right', signal, takenMs)
+  }
+  await expect(carry(a, b, { onPiece })).rejects.toThrow('have changed meanwhile')
+  await carry(a, b)
+  await expectTree(b, ['leaf', 'left'])
+})
+
+test('nothing is fetched without room for all, or under a name that leads out of the folder', async () => {
+  const { store } = await openStore()
+  const offer = (file: Partial<SnapshotFile>): Promise<unknown> =>
+    store.accept('db', [{ state: '0'.repeat(36), name: 'one', sizeBytes: 1, usedMs: 0, ...file }], () => expect.unreachable(), signal)
+  await expect(offer({ sizeBytes: 2 ** 52 })).rejects.toMatchObject({ code: 'ERR_MACHINE_NO_ROOM' })
+  for (const file of [{ name: '../one' }, { state: '../one' }]) await expect(offer(file)).rejects.toThrow(RangeError)
 })

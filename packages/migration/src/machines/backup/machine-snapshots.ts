@@ -1,10 +1,18 @@
-// Each snapshot is the archive of a machine in a file `STATE.NAME.snapshot`, with only what differs from the one that its `since` names.
-// Deleting it renames it to `STATE.deleted`, which stays while others need it. So each step is one rename, and there is no index.
 import { randomUUID } from 'node:crypto'
-import { mkdir, open, readdir, rename, rm, rmdir, stat, utimes } from 'node:fs/promises'
+import { mkdir, rename, rm, rmdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { ignoring, isSystemError, KeyedSerialQueue, messageOf, syncDirectory, writeAll } from '@dwcp/base'
-import { type ArchiveSink, isDwcpError, type Snapshot, type SnapshotOrder, type SnapshotStore, type WorkloadId } from '@dwcp/interface'
+import { ignoring, KeyedSerialQueue, LinkedAbort, messageOf, syncDirectory } from '@dwcp/base'
+import {
+  type ArchiveSink,
+  isDwcpError,
+  type Snapshot,
+  type SnapshotCare,
+  type SnapshotFile,
+  type SnapshotOrder,
+  type SnapshotStore,
+  type StoredBytes,
+  type WorkloadId,
+} from '@dwcp/interface'
 import { DiskRoom, mib } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
 import { machineDirectory } from '../machine-files.js'
@@ -12,32 +20,41 @@ import { type ArchivedDisk, type ArchiveHead, ArchiveReader, type Batch, writeAr
 import { invalid } from './archive-input.js'
 import { changesOver } from './snapshot-changes.js'
 import { bytesOfFile, type Extent, SnapshotContent } from './snapshot-content.js'
+import {
+  chainOf,
+  describe,
+  fileNameOf,
+  isDamage,
+  type Link,
+  linksIn,
+  NAME,
+  namesIn,
+  problemOf,
+  STATE,
+  STEP_BYTES,
+  setUsed,
+  verifyFile,
+  writeInSteps,
+} from './snapshot-files.js'
 
-/** A file in the folder of a machine's snapshots. */
-interface Link {
-  readonly path: string
-  readonly state: string
-  /** Undefined if the snapshot is deleted. */
-  readonly name: string | undefined
-  /** Undefined if it cannot be read. */
-  readonly head: ArchiveHead | undefined
-  readonly sizeBytes: number
-  readonly usedMs: number
+/** Work on the snapshots of a machine that takes too long to hold their turn. A deletion ends it instead. */
+interface Background {
+  readonly id: WorkloadId
+  readonly isHandOver: boolean
+  readonly ending: AbortController
 }
 
-const STATE = /^[0-9a-f-]{36}$/
-const NAME = /^\w[\w.-]{0,63}$/
-const FILE = /^([0-9a-f-]{36})\.(?:(.+)\.snapshot|deleted)$/
-/** A file is synced in such steps, since the log of a workload may be on the same disk. */
-const STEP_BYTES = 8 << 20
 /** A snapshot leaves so much free, since a file system that runs full pauses each guest that writes. */
 const SPARE_BYTES = 64 << 20
 
-/** Keeps snapshots in `.snapshots` of the folder of machines. They are apart from the disks, so no move, replica or backup sees them. */
-export class MachineSnapshots implements SnapshotStore {
+/** Keeps snapshots in `.snapshots` of the folder of machines. They are apart from the disks, so no move, replica or backup waits for them. */
+export class MachineSnapshots implements SnapshotStore, SnapshotCare {
+  readonly care: SnapshotCare = this
   readonly #directory: string
   readonly #folder: string
   readonly #turns = new KeyedSerialQueue<WorkloadId>()
+  readonly #arrivals = new KeyedSerialQueue<WorkloadId>()
+  readonly #background = new Set<Background>()
   /** What was wrong with a file when it was last read, by its state. */
   readonly #damage = new Map<string, string>()
 
@@ -78,7 +95,7 @@ export class MachineSnapshots implements SnapshotStore {
         const snapshot = { workload: id, description, takenMs: Date.now(), identity }
         const head = { ...archive.head, state, since: fits ? parent?.state : undefined, snapshot }
         const changes = changesOver(fits ? content : new SnapshotContent(), archive)
-        await this.#write(id, join(this.#folderOf(id), `${state}.${name}.snapshot`), { head, batches: changes, signal })
+        await this.#write(id, fileNameOf(state, name), { head, batches: changes, signal })
         return [...notes, ...leftOut.map((what) => `left out: ${what}`)]
       })
     })
@@ -102,10 +119,137 @@ export class MachineSnapshots implements SnapshotStore {
     })
   }
 
-  delete(id: WorkloadId, name: string | undefined, signal: AbortSignal): Promise<string | undefined> {
+  delete(id: WorkloadId, name: string | undefined, signal: AbortSignal, takenMs?: number): Promise<string | undefined> {
+    this.#interrupt((work) => work.id === id)
+    return this.#delete(id, signal, (links) => {
+      if (name === undefined) return links
+      if (takenMs === undefined) return [named(links, id, name)]
+      return links.filter((link) => link.name === name && (link.head?.snapshot?.takenMs ?? link.usedMs) === takenMs)
+    })
+  }
+
+  async verify(id: WorkloadId, pace: (bytes: number) => Promise<void>, signal: AbortSignal): Promise<void> {
+    using work = this.#begin(id, signal)
+    async function* paced(path: string): AsyncGenerator<Uint8Array> {
+      for await (const piece of bytesOfFile(path)) {
+        await pace(piece.length)
+        yield piece
+      }
+    }
+    for (const link of await this.#links(id, work.signal)) await this.#isSound(link, work.signal, paced(link.path))
+  }
+
+  async handOver(
+    id: WorkloadId,
+    names: readonly string[],
+    give: Parameters<SnapshotCare['handOver']>[2],
+    signal: AbortSignal,
+  ): Promise<void> {
+    using work = this.#begin(id, signal, true)
+    const links = await this.#links(id, work.signal)
+    const offered = links.filter(({ name }) => name !== undefined && names.includes(name))
+    const files = [...new Set(offered.flatMap((link) => chainOf(link, links)))].map((link): SnapshotFile => {
+      const { head, name, sizeBytes, state, usedMs } = link
+      return { state, sizeBytes, usedMs, ...(head?.since && { since: head.since }), ...(name && offered.includes(link) && { name }) }
+    })
+    const kept = await give(files, work.signal)
+    this.#interrupt((other) => other.id === id && other.ending.signal !== work.signal)
+    await this.#delete(id, work.signal, () => offered.filter(({ state }) => kept.includes(state)))
+  }
+
+  async send(id: WorkloadId, state: string, sink: ArchiveSink, signal: AbortSignal): Promise<void> {
+    using work = this.#begin(id, signal)
+    const link = (await this.#links(id, work.signal)).find((one) => one.state === state)
+    // The receiver would notice damage too, but only here does it become known.
+    if (link === undefined || !(await this.#isSound(link, work.signal)))
+      throw machineError('ERR_MACHINE_SNAPSHOT', `the file of a snapshot of ${id} is gone or damaged`)
+    await sink(bytesOfFile(link.path), work.signal)
+  }
+
+  async accept(
+    id: WorkloadId,
+    files: readonly SnapshotFile[],
+    fetch: Parameters<SnapshotCare['accept']>[2],
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    if (!files.every(({ name, state }) => STATE.test(state) && (name === undefined || NAME.test(name))))
+      throw new RangeError('that is not the name of a snapshot')
+    // Otherwise two nodes could each delete their copy because the other has one.
+    this.#interrupt((other) => other.id === id && other.isHandOver)
+    using work = this.#begin(id, signal)
+    return await this.#arrivals.run(id, async () => {
+      const { kept, missing } = await this.#compare(id, files, work.signal)
+      // A snapshot may be taken meanwhile, which uses the directory that is named after the machine.
+      await using scratch = this.#scratch(randomUUID())
+      using room = new DiskRoom(`the snapshots of ${id}`, scratch.path, this.#folderOf(id))
+      let leftBytes = missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+      const reserve = (writtenBytes: number): Promise<void> =>
+        room.reserve(leftBytes - writtenBytes + SPARE_BYTES, `That keeps ${mib(SPARE_BYTES)} for the guests`)
+      for (const file of missing) {
+        await reserve(0)
+        await mkdir(scratch.path, { recursive: true, mode: 0o700 })
+        const part = join(scratch.path, file.state)
+        await fetch(file.state, (bytes) => writeInSteps(part, bytes, { reserve, signal: work.signal }), work.signal)
+        const { since, snapshot, state } = await verifyFile(bytesOfFile(part), work.signal)
+        if (state !== file.state || since !== file.since || snapshot?.workload !== id) throw invalid('it is not the one that was offered')
+        await setUsed(part, file.usedMs)
+        await this.#inTurn(id, work.signal, (links) => this.#join(id, part, file, links))
+        leftBytes -= file.sizeBytes
+      }
+      // An earlier process may have died before it had synced the name of a file.
+      if (kept.length > 0) await this.#syncFolder(id)
+      work.signal.throwIfAborted()
+      return kept
+    })
+  }
+
+  /** Says which of the offered snapshots can be kept here, and which files they lack, each after the one on which it builds. */
+  async #compare(
+    id: WorkloadId,
+    files: readonly SnapshotFile[],
+    signal: AbortSignal,
+  ): Promise<{ readonly kept: readonly string[]; readonly missing: readonly SnapshotFile[] }> {
+    const links = await this.#links(id, signal)
+    const chains = links.filter((link) => files.some(({ state }) => state === link.state)).map((link) => chainOf(link, links))
+    const sound = new Set<Link>()
+    for (const link of new Set(chains.flat())) if (await this.#isSound(link, signal)) sound.add(link)
+    const whole = chains
+      .filter((chain) => problemOf(chain) === undefined && chain.every((link) => sound.has(link)))
+      .map((chain) => chain.at(-1))
+    const wanted = files.filter(
+      ({ name, state }) => name !== undefined && !links.some((link) => link.name === name && link.state !== state),
+    )
+    const missing = new Set<SnapshotFile>()
+    // A state names what the disks held, so a file serves even if one node has merged it with a deleted one.
+    for (const snapshot of wanted) {
+      const isHere = whole.some((link) => link?.state === snapshot.state && link.name === snapshot.name)
+      const lacking = isHere ? [] : [snapshot]
+      for (let since = lacking[0]?.since; since !== undefined && !whole.some((link) => link?.state === since); since = lacking[0]?.since) {
+        const parent = files.find(({ state }) => state === since)
+        if (parent === undefined || lacking.includes(parent)) throw invalid('the one on which it builds was not offered')
+        lacking.unshift(parent)
+      }
+      for (const file of lacking) missing.add(file)
+    }
+    return {
+      kept: wanted.map(({ state }) => state),
+      missing: [...missing].map((file) => (wanted.includes(file) ? file : { ...file, name: undefined })),
+    }
+  }
+
+  /** Puts a file that has arrived among the others. It first replaces the one of its state, so that there are never two. */
+  async #join(id: WorkloadId, part: string, { name, state }: SnapshotFile, links: readonly Link[]): Promise<void> {
+    if (name !== undefined && links.some((link) => link.name === name && link.state !== state))
+      throw machineError('ERR_MACHINE_SNAPSHOT', `${id} has a snapshot ${name} already`)
+    const former = links.find((link) => link.state === state)
+    if (former !== undefined) await rename(part, former.path)
+    await this.#place(id, former?.path ?? part, fileNameOf(state, name ?? former?.name))
+    this.#damage.delete(state)
+  }
+
+  #delete(id: WorkloadId, signal: AbortSignal, choose: (links: readonly Link[]) => readonly Link[]): Promise<string | undefined> {
     return this.#inTurn(id, signal, async (links) => {
-      for (const { path, state } of name === undefined ? links : [named(links, id, name)])
-        await rename(path, join(dirname(path), `${state}.deleted`))
+      for (const { path, state } of choose(links)) await rename(path, join(dirname(path), fileNameOf(state)))
       if (links.length > 0) await syncDirectory(this.#folderOf(id))
       return this.#tidy(id, signal).then(
         () => undefined,
@@ -138,7 +282,7 @@ export class MachineSnapshots implements SnapshotStore {
     if (parent.head === undefined || child.head === undefined) throw invalid('its head cannot be read')
     const head = { ...child.head, since: parent.head.since }
     const batches = content.batches(head.disks, ({ isUnwritten }) => !isUnwritten || head.since !== undefined, signal)
-    await this.#write(id, child.path, { head, batches, signal })
+    await this.#write(id, basename(child.path), { head, batches, signal })
     await setUsed(child.path, child.usedMs)
   }
 
@@ -153,47 +297,77 @@ export class MachineSnapshots implements SnapshotStore {
     const chain = chainOf(link, links)
     const problem = problemOf(chain)
     if (problem !== undefined) throw damaged(problem)
-    for (const { path, state } of chain) {
-      await content.add(path, signal).catch((error: unknown) => {
-        if (!isDwcpError(error, 'ERR_MIGRATION_STATE_INVALID') && !isSystemError(error, 'EIO')) throw error
-        const why = `${path}: ${messageOf(error)}`
-        this.#damage.set(state, why)
-        throw damaged(why)
-      })
-      this.#damage.delete(state)
+    for (const one of chain) {
+      const damage = await this.#judge(one, content.add(one.path, signal))
+      if (damage !== undefined) throw damaged(damage)
     }
   }
 
-  /** The file gets its name when it is whole. What a crash leaves of it is in a directory that the driver deletes at its start. */
+  async #isSound(link: Link, signal: AbortSignal, bytes: StoredBytes = bytesOfFile(link.path)): Promise<boolean> {
+    return (await this.#judge(link, verifyFile(bytes, signal))) === undefined
+  }
+
+  /** Notes what the reading of a file has found. @returns its damage */
+  async #judge({ path, state }: Link, reading: Promise<unknown>): Promise<string | undefined> {
+    try {
+      await reading
+      this.#damage.delete(state)
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      this.#damage.set(state, `${path}: ${messageOf(error)}`)
+    }
+    return this.#damage.get(state)
+  }
+
+  /** The file gets its name when it is whole. */
   async #write(
     id: WorkloadId,
-    path: string,
+    name: string,
     { batches, head, signal }: { readonly head: ArchiveHead; readonly batches: AsyncIterable<Batch>; readonly signal: AbortSignal },
   ): Promise<void> {
-    const scratch = `${machineDirectory(this.#directory, id)}.snapshot`
-    const part = join(scratch, basename(path))
-    using room = new DiskRoom(`a snapshot of ${id}`, scratch)
-    await using _scratch = { [Symbol.asyncDispose]: () => rm(scratch, { recursive: true, force: true }) }
+    await using scratch = this.#scratch(id)
+    using room = new DiskRoom(`a snapshot of ${id}`, scratch.path)
     const reserve = (writtenBytes: number): Promise<void> =>
       room.reserve(STEP_BYTES + SPARE_BYTES, `That is after its first ${mib(writtenBytes)}, and keeps ${mib(SPARE_BYTES)} for the guests`)
     await reserve(0)
-    await mkdir(scratch, { recursive: true, mode: 0o700 })
-    await using file = await open(part, 'w', 0o600)
-    let writtenBytes = 0
-    let syncedBytes = 0
-    for await (const bytes of streamOf(head, batches)) {
-      signal.throwIfAborted()
-      await writeAll(file, bytes)
-      writtenBytes += bytes.length
-      if (writtenBytes - syncedBytes < STEP_BYTES) continue
-      syncedBytes = writtenBytes
-      await file.datasync()
-      await reserve(writtenBytes)
+    await mkdir(scratch.path, { recursive: true, mode: 0o700 })
+    await writeInSteps(join(scratch.path, name), streamOf(head, batches), { reserve, signal })
+    await this.#place(id, join(scratch.path, name), name)
+  }
+
+  /** Names a directory for files that are not yet whole. The driver deletes at its start what a crash has left of it. */
+  #scratch(key: string): AsyncDisposable & { readonly path: string } {
+    const path = `${machineDirectory(this.#directory, key)}.snapshot`
+    return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) }
+  }
+
+  async #place(id: WorkloadId, part: string, name: string): Promise<void> {
+    await mkdir(this.#folderOf(id), { recursive: true, mode: 0o700 })
+    await rename(part, join(this.#folderOf(id), name))
+    await this.#syncFolder(id)
+  }
+
+  async #syncFolder(id: WorkloadId): Promise<void> {
+    for (const directory of [this.#folderOf(id), this.#folder, this.#directory]) await syncDirectory(directory)
+  }
+
+  #begin(id: WorkloadId, signal: AbortSignal, isHandOver = false): Disposable & { readonly signal: AbortSignal } {
+    const work = { id, isHandOver, ending: new LinkedAbort(signal) }
+    this.#background.add(work)
+    const end = (): void => {
+      this.#background.delete(work)
+      work.ending[Symbol.dispose]()
     }
-    await file.sync()
-    await mkdir(dirname(path), { recursive: true, mode: 0o700 })
-    await rename(part, path)
-    for (const directory of [dirname(path), this.#folder, this.#directory]) await syncDirectory(directory)
+    return { signal: work.ending.signal, [Symbol.dispose]: end }
+  }
+
+  #interrupt(isMeant: (work: Background) => boolean): void {
+    for (const work of this.#background)
+      if (isMeant(work)) work.ending.abort(machineError('ERR_MACHINE_STATE', `the snapshots of ${work.id} have changed meanwhile`))
+  }
+
+  #links(id: WorkloadId, signal: AbortSignal): Promise<readonly Link[]> {
+    return this.#inTurn(id, signal, async (links) => links)
   }
 
   #folderOf(id: WorkloadId): string {
@@ -208,72 +382,14 @@ export class MachineSnapshots implements SnapshotStore {
   }
 }
 
-const namesIn = async (folder: string): Promise<readonly string[]> => (await readdir(folder).catch(ignoring('ENOENT'))) ?? []
-const setUsed = (path: string, usedMs: number): Promise<void> => utimes(path, new Date(usedMs), new Date(usedMs))
-
 /** A snapshot has no files, and its pieces pass through JavaScript, so no pipe is offered. */
 function streamOf(head: ArchiveHead, batches: AsyncIterable<Batch>): AsyncIterable<Uint8Array> {
   const archive = writeArchive({ ...head, files: [] }, async function* () {}, batches)
   return { [Symbol.asyncIterator]: () => archive[Symbol.asyncIterator]() }
 }
 
-async function linksIn(folder: string): Promise<readonly Link[]> {
-  const links: Link[] = []
-  for (const file of await namesIn(folder)) {
-    const [, state, name] = FILE.exec(file) ?? []
-    const path = join(folder, file)
-    // A listing waits for no deletion.
-    const status = await stat(path).catch(ignoring('ENOENT'))
-    if (state === undefined || status === undefined) continue
-    const head = await readHead(path).catch((error: unknown) => {
-      if (isDwcpError(error, 'ERR_MIGRATION_STATE_INVALID') || isSystemError(error, 'EIO', 'ENOENT')) return undefined
-      throw error
-    })
-    links.push({ path, state, name, head, sizeBytes: status.size, usedMs: Math.round(status.mtimeMs) })
-  }
-  return links
-}
-
-async function readHead(path: string): Promise<ArchiveHead> {
-  await using archive = await ArchiveReader.open(bytesOfFile(path))
-  return archive.head
-}
-
 function named(links: readonly Link[], id: WorkloadId, name: string): Link {
   const link = links.find((one) => one.name === name)
   if (link === undefined) throw machineError('ERR_MACHINE_SNAPSHOT', `${id} has no snapshot ${name} on this node`)
   return link
-}
-
-/** A snapshot after those on which it builds, as far as they are there. */
-function chainOf(link: Link, links: readonly Link[]): readonly Link[] {
-  const chain: Link[] = []
-  for (let next: Link | undefined = link; next && !chain.includes(next); next = links.find(({ state }) => state === chain[0]?.head?.since))
-    chain.unshift(next)
-  return chain
-}
-
-function problemOf([first]: readonly Link[]): string | undefined {
-  if (first?.head === undefined) return `${first?.path} cannot be read`
-  return first.head.since === undefined ? undefined : `the file on which ${first.path} builds is missing`
-}
-
-/** The room of a deleted snapshot counts for the oldest one that still needs it. */
-function describe(links: readonly Link[], id: WorkloadId | undefined, damage: ReadonlyMap<string, string>): readonly Snapshot[] {
-  const workload = id ?? links.find(({ head }) => head?.snapshot)?.head?.snapshot?.workload
-  const takenMsOf = ({ head, usedMs }: Link): number => head?.snapshot?.takenMs ?? usedMs
-  const counted = new Set<Link>()
-  return links
-    .toSorted((one, other) => takenMsOf(one) - takenMsOf(other))
-    .flatMap((link) => {
-      const { head, name, usedMs } = link
-      if (name === undefined || workload === undefined) return []
-      const chain = chainOf(link, links)
-      const own = chain.filter((one) => one === link || (one.name === undefined && !counted.has(one)))
-      for (const one of own) counted.add(one)
-      const storedBytes = own.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-      const { description, identity = '' } = head?.snapshot ?? {}
-      const problem = problemOf(chain) ?? chain.flatMap(({ state }) => damage.get(state) ?? [])[0]
-      return { workload, name, description, takenMs: takenMsOf(link), usedMs, identity, storedBytes, problem }
-    })
 }

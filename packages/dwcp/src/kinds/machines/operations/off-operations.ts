@@ -212,7 +212,8 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
   }
   // They go last, so that they are still there if the disks are.
   const isGone = on === undefined && outcomes.every(({ isNewest, reason }) => !isNewest || reason === undefined)
-  const snapshots = isGone ? await deleteSnapshots(workload, context) : []
+  const homes = chosen.flatMap(({ disks, isNewest, isSilent }) => (isNewest && !isSilent ? [disks.node] : []))
+  const snapshots = isGone ? await deleteSnapshots(workload, homes, context) : []
   return {
     ...(snapshots.length > 0 && { snapshots }),
     deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),

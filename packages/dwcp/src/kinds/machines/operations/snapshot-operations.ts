@@ -2,6 +2,7 @@ import { messageOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
+import { isRevoked } from '../../../membership/revoked.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
 import { Count, Flag, Text } from '../../../operations/entry/schemas.js'
@@ -25,6 +26,7 @@ const Listed = v.object({
   description: v.optional(v.string()),
   isOfFormerDisks: v.boolean(),
   problem: v.optional(v.string()),
+  stays: v.optional(v.string()),
 })
 
 /** The operations on the snapshots of machines. Any node takes them, and has the nodes with the disks and the snapshots do the work. */
@@ -42,7 +44,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
 
   'snapshot.list': operation({
     summary:
-      'Lists the snapshots of one virtual machine or of all, the oldest first, and with `isLocal` only those on this node. `unanswered` has the nodes that have not said what they have.',
+      'Lists the snapshots of one virtual machine or of all, the oldest first, and with `isLocal` only those on this node. `stays` says why one has not followed its machine, and `unanswered` has the nodes that have not said what they have.',
     ...VIEW,
     tenants: 'confined',
     args: v.object({ workload: v.optional(Text), isLocal: Flag }),
@@ -87,11 +89,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     result: v.object({ node: Text, notes: Notes }),
     preview: (args, context) =>
       confined(args.workload, context, async () => [`${snapshotInWords(await findSnapshot(args, context))} would be deleted`]),
-    handle: (args, context) =>
-      confined(args.workload, context, async () => {
-        const { name, node, workload } = await findSnapshot(args, context)
-        return { node, notes: (await stepOn(node, { step: 'delete', workload, name }, context)).notes }
-      }),
+    handle: (args, context) => confined(args.workload, context, async () => remove(await findSnapshot(args, context), args.on, context)),
   }),
 
   'snapshot.clone': operation({
@@ -127,16 +125,49 @@ export async function previewSnapshotDeletion(workload: WorkloadId, context: Ope
   return snapshots.map((one) => `${snapshotInWords(one)} would be deleted`)
 }
 
-/** Deletes all snapshots of a machine on the nodes that answer. @returns them, each with the reason if it is still there */
+/**
+ * Deletes all snapshots of a machine on the nodes that answer.
+ * @param homes - The nodes that have had its newest disks. Snapshots may be on their way there.
+ * @returns them, each with the reason if it is still there
+ */
 export async function deleteSnapshots(
   workload: WorkloadId,
+  homes: readonly NodeId[],
   context: OperationContext,
 ): Promise<readonly { readonly name: string; readonly node: NodeId; readonly reason?: string | undefined }[]> {
   const { snapshots } = await surveySnapshots(workload, context)
   const reasons = new Map<NodeId, string | undefined>()
-  for (const node of new Set(snapshots.map((one) => one.node)))
+  for (const node of new Set([...snapshots.flatMap(({ holders }) => holders), ...(snapshots.length > 0 ? homes : [])]))
     reasons.set(node, await stepOn(node, { step: 'delete', workload }, context).then(() => undefined, messageOf))
-  return snapshots.map(({ name, node }) => ({ name, node, reason: reasons.get(node) }))
+  return snapshots.flatMap(({ holders, name }) => holders.map((node) => ({ name, node, reason: reasons.get(node) })))
+}
+
+/** The node of the machine is told last, whether it has the snapshot or not, since that may be on its way there. */
+async function remove(
+  snapshot: PlacedSnapshot,
+  on: NodeId | undefined,
+  context: OperationContext,
+): Promise<{ readonly node: NodeId; readonly notes: readonly string[] }> {
+  const { disks, view } = context.fleet
+  const { holders, name, node, takenMs, workload } = snapshot
+  // One of two copies may be damaged, and the other sound.
+  if (on !== undefined && holders.length > 1)
+    return { node: on, notes: (await stepOn(on, { step: 'delete', workload, name, takenMs }, context)).notes }
+  const answers = (one: NodeId): boolean => one === context.node.id || view.isAlive(one)
+  const homes = disks.newest().flatMap((one) => (one.id === workload ? [one.node] : []))
+  const notes: string[] = []
+  const comesBack = (one: NodeId): string => `${one} does not answer, and may have a copy of ${name}. If that comes back, delete it again`
+  for (const one of [...holders.filter((each) => !homes.includes(each)), ...homes]) {
+    const deleteThere = async (): Promise<unknown> =>
+      notes.push(...(await stepOn(one, { step: 'delete', workload, name, takenMs }, context)).notes)
+    if (holders.includes(one)) await deleteThere()
+    else if (answers(one) && view.supports(one, 'following-snapshots')) await deleteThere().catch(() => notes.push(comesBack(one)))
+  }
+  const silent = view
+    .snapshots()
+    .filter((one) => !holders.includes(one.node) && !answers(one.node) && !isRevoked(one.node, context.context.options))
+  for (const one of silent) if (one.workload === workload && one.takenMs.includes(takenMs)) notes.push(comesBack(one.node))
+  return { node, notes }
 }
 
 async function take(
@@ -200,6 +231,12 @@ const confined = <T>(workload: WorkloadId, { role, tenant }: OperationContext, c
 
 const nameOfTime = (nowMs: number): string => new Date(nowMs).toISOString().slice(0, 19).replaceAll(':', '-')
 
-function listed({ identity: _identity, takenMs, usedMs: _usedMs, ...rest }: PlacedSnapshot): v.InferOutput<typeof Listed> {
+function listed({
+  holders: _holders,
+  identity: _identity,
+  takenMs,
+  usedMs: _usedMs,
+  ...rest
+}: PlacedSnapshot): v.InferOutput<typeof Listed> {
   return { ...rest, time: new Date(takenMs).toISOString() }
 }

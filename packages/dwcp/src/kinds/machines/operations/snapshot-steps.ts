@@ -6,6 +6,7 @@ import {
   DwcpError,
   isDwcpError,
   type NodeId,
+  type SnapshotFile,
   type SnapshotStore,
   type StoredBytes,
   type WorkloadId,
@@ -18,6 +19,7 @@ import { Name } from '../../../links/message-parser.js'
 import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count } from '../../../operations/entry/schemas.js'
 import { MACHINE_KIND } from '../../kind-names.js'
+import { afterMoves } from '../snapshot-custody.js'
 import { type Note, noteText, parseNote } from '../wanted-note.js'
 import { ownSnapshots, SnapshotSchema, snapshotError } from './snapshot-survey.js'
 
@@ -39,13 +41,16 @@ type Step = { readonly workload: WorkloadId } & (
       readonly name?: string | undefined
       readonly ports?: readonly string[] | undefined
     }
-  | { readonly step: 'delete'; readonly name?: string | undefined }
+  | { readonly step: 'delete'; readonly name?: string | undefined; readonly takenMs?: number }
+  | { readonly step: 'accept'; readonly from: NodeId; readonly files: readonly SnapshotFile[] }
 )
 
 interface Outcome {
   /** What the user has to know. */
   readonly notes: readonly string[]
   readonly isRunning?: boolean | undefined
+  /** The states of the snapshots that were accepted. */
+  readonly kept?: readonly string[] | undefined
 }
 
 /** A step that is under way. */
@@ -56,13 +61,15 @@ interface Work extends OperationContext {
 const PROGRESS_MS = 500
 const Maybe = v.optional(v.string())
 const Subject = { workload: Name, from: Name }
+const File = v.object({ state: Name, name: Maybe, since: Maybe, sizeBytes: Count, usedMs: Count })
 const StepSchema = v.variant('step', [
   v.object({ step: v.literal('take'), ...Subject, name: Name, identity: Name, description: Maybe, parent: Maybe }),
   v.object({ step: v.literal('restore'), ...Subject, name: Name }),
   v.object({ step: v.literal('clone'), ...Subject, as: Name, name: Maybe, ports: v.optional(v.array(v.string())) }),
-  v.object({ step: v.literal('delete'), workload: Name, name: Maybe }),
+  v.object({ step: v.literal('delete'), workload: Name, name: Maybe, takenMs: v.exactOptional(Count) }),
+  v.object({ step: v.literal('accept'), ...Subject, files: v.array(File) }),
 ])
-const OutcomeSchema = v.object({ notes: v.array(v.string()), isRunning: v.optional(v.boolean()) })
+const OutcomeSchema = v.object({ notes: v.array(v.string()), isRunning: v.optional(v.boolean()), kept: v.optional(v.array(v.string())) })
 /** The steps of this process, by the random tickets of their orders. */
 const underWay = new Map<string, Work['progress']>()
 
@@ -77,7 +84,7 @@ export const SNAPSHOT_PEER_OPERATIONS: Operations = {
   }),
 
   'snapshot-step': operation({
-    summary: 'Stores or deletes a snapshot on this node, or makes the disks of a machine or of a clone here.',
+    summary: 'Stores, accepts or deletes a snapshot on this node, or makes the disks of a machine or of a clone here.',
     right: 'deploy',
     args: v.object({ ticket: Name, order: StepSchema }),
     result: OutcomeSchema,
@@ -133,14 +140,43 @@ async function carryOut(order: Step, ticket: string, call: OperationContext): Pr
   try {
     if (order.step === 'restore') return await restore(order, work)
     if (order.step === 'clone') return await clone(order, work)
+    if (order.step === 'accept') return await accept(order, work)
     const { snapshots } = storeOf(work)
-    if (order.step === 'delete') return { notes: [(await snapshots.delete(workload, order.name, signal)) ?? []].flat() }
+    if (order.step === 'delete') return { notes: [(await snapshots.delete(workload, order.name, signal, order.takenMs)) ?? []].flat() }
     const read = <T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>): Promise<T> =>
       withArchive(order, { use: 'snapshot', ...withoutUndefined({ since }) }, work, keep)
     return { notes: await snapshots.take(workload, { ...order, read, signal }) }
   } finally {
     underWay.delete(ticket)
+    // Best effort: the next look follows soon.
+    await call.fleet.snapshots.look().catch(() => undefined)
   }
+}
+
+/** Takes the snapshots of a machine from a node that it has left. */
+async function accept(order: Extract<Step, { step: 'accept' }>, work: Work): Promise<Outcome> {
+  const { context, fleet, node, runtime } = work
+  const { files, workload } = order
+  const { care } = storeOf(work).snapshots
+  const { local } = fleet.disks
+  await context.rules.refresh(workload, work.signal)
+  await local.read(workload)
+  const why = care === undefined ? 'its driver takes none' : context.rules.whyNotOn(workload, node.id)
+  if (care === undefined || why !== undefined) throw snapshotError(workload, `they may not be on ${node.id}: ${why}`)
+  const requireMachine = (): void => {
+    if (!local.records().some(({ id, standing }) => id === workload && standing === 'own'))
+      throw snapshotError(workload, `${workload} is no longer on ${node.id}`)
+  }
+  async function* whileWanted(bytes: StoredBytes, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    for await (const piece of afterMoves(bytes, { ...context, ...runtime }, signal)) {
+      requireMachine()
+      yield piece
+    }
+  }
+  requireMachine()
+  const fetch: Parameters<typeof care.accept>[2] = (file, keep, signal) =>
+    withArchive(order, { file }, { ...work, signal }, (bytes) => keep(whileWanted(bytes, signal)))
+  return { notes: [], kept: await care.accept(workload, files, fetch, work.signal) }
 }
 
 /**

@@ -1,15 +1,25 @@
-// Snapshots stay on the node that has stored them, wherever their machine goes. So each order first asks the nodes what they have.
+// Snapshots follow their machine only in the background, and some cannot. So each order first asks the nodes what they have.
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Snapshot, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { groupBy } from '../../../group-by.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { Count, Text } from '../../../operations/entry/schemas.js'
 import { MACHINE_KIND } from '../../kind-names.js'
+import { belongsTo } from '../snapshot-custody.js'
+
+/** A snapshot as its node tells of it. */
+interface KeptSnapshot extends Snapshot {
+  /** Why it has not followed its machine. */
+  readonly stays?: string | undefined
+}
 
 /** A snapshot, and the node that keeps it. */
-export interface PlacedSnapshot extends Snapshot {
+export interface PlacedSnapshot extends KeptSnapshot {
   readonly node: NodeId
+  /** All nodes that have it. There are two until a transfer has ended. */
+  readonly holders: readonly NodeId[]
   /** Whether its disks were deleted since, so that any machine of that name is another one. */
   readonly isOfFormerDisks: boolean
 }
@@ -22,7 +32,7 @@ export interface SnapshotSurvey {
   readonly unanswered: readonly NodeId[]
 }
 
-export const SnapshotSchema: v.GenericSchema<Snapshot> = v.object({
+export const SnapshotSchema: v.GenericSchema<KeptSnapshot> = v.object({
   workload: Text,
   name: Text,
   description: v.optional(v.string()),
@@ -31,12 +41,19 @@ export const SnapshotSchema: v.GenericSchema<Snapshot> = v.object({
   identity: v.string(),
   storedBytes: Count,
   problem: v.optional(v.string()),
+  stays: v.optional(v.string()),
 })
 
-export async function ownSnapshots(workload: WorkloadId | undefined, { context }: OperationContext): Promise<readonly Snapshot[]> {
+export async function ownSnapshots(
+  workload: WorkloadId | undefined,
+  { context, fleet }: OperationContext,
+): Promise<readonly KeptSnapshot[]> {
   const all = (await context.kinds.find(MACHINE_KIND)?.archives?.snapshots?.list(workload)) ?? []
   // On the wire, undefined would become null.
-  return all.map(({ description, problem, ...rest }) => ({ ...rest, ...withoutUndefined({ description, problem }) }))
+  return all.map(({ description, problem, ...rest }) => ({
+    ...rest,
+    ...withoutUndefined({ description, problem, stays: fleet.snapshots.whyStays(rest) }),
+  }))
 }
 
 /** Asks all nodes for the snapshots of one machine, or of all. A node outside the trusted domain has none, and is not believed. */
@@ -65,19 +82,28 @@ export async function surveySnapshots(
   )
   signal.throwIfAborted()
   const known = disks.known()
-  const isKnown = ({ identity, workload: id }: Snapshot): boolean =>
-    identity === '' || known.some((one) => one.id === id && (one.identity === identity || one.replaces.includes(identity)))
-  const snapshots = lists.flat().map((one) => ({ ...one, isOfFormerDisks: !isKnown(one) }))
+  const newest = disks.newest()
+  const rankOf = ({ node, problem, workload: id }: Snapshot & { readonly node: NodeId }): number =>
+    problem !== undefined ? 2 : Number(!newest.some((one) => one.id === id && one.node === node))
+  const ranked = lists.flat().sort((one, other) => rankOf(one) - rankOf(other))
+  const copies = groupBy(ranked, (one) => JSON.stringify([one.workload, one.name, one.identity, one.takenMs]))
+  const snapshots = [...copies.values()].flatMap((all) =>
+    all.slice(0, 1).map((one) => ({
+      ...one,
+      holders: all.map(({ node }) => node),
+      isOfFormerDisks: one.identity !== '' && !known.some((each) => belongsTo(one, each)),
+    })),
+  )
   return { snapshots: snapshots.sort((one, other) => one.takenMs - other.takenMs), unanswered: unanswered.sort() }
 }
 
-/** @throws `ERR_CORE_SNAPSHOT` unless exactly one node has it */
+/** @throws `ERR_CORE_SNAPSHOT` unless exactly one has that name */
 export async function findSnapshot(
   { name, on, workload }: { readonly workload: WorkloadId; readonly name: string; readonly on?: NodeId | undefined },
   context: OperationContext,
 ): Promise<PlacedSnapshot> {
   const { snapshots, unanswered } = await surveySnapshots(workload, context)
-  const [found, ...others] = snapshots.filter((one) => one.name === name && one.node === (on ?? one.node))
+  const [found, ...others] = snapshots.filter((one) => one.name === name && one.holders.includes(on ?? one.node))
   if (found !== undefined && others.length === 0) return found
   if (found !== undefined)
     throw snapshotError(

@@ -109,6 +109,17 @@ test('a machine stays while no other would keep its copy, or its drain does not 
   expect([stuck.decisions, types(stuck)]).toEqual([['order', 'join', 'drain', 'keep'], ['tiny']])
 })
 
+test('a machine stays for as long as it has snapshots that have not followed their workload', async () => {
+  const world = await worldWith(3, pool(), workload('x', 1), workload('y', 1))
+  world.snapshots = [{ workload: 'y', node: world.running[0]?.name ?? '' }]
+  world.delete('workload', 'x')
+  await world.run(40 * MINUTE_MS)
+  expect([world.decisions, types(world), world.workloads.get('y')?.node]).toEqual([['order', 'join', 'drain', 'keep'], ['tiny'], 'a'])
+  world.snapshots = []
+  await world.run(4 * MINUTE_MS)
+  expect(world.running).toEqual([])
+})
+
 test('a drain is called off if it has left a workload short of a copy that no other node can keep', async () => {
   const world = await worldWith(3, pool(), workload('x', 1), workload('y', 1))
   world.delete('workload', 'x')

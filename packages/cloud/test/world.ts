@@ -38,6 +38,7 @@ export class World {
   /** The types that the cloud refuses, and those that it lists as failed. */
   readonly soldOut: Map<string, 'refused' | 'failed'> = new Map()
   kills = 0
+  snapshots: readonly { readonly workload: string; readonly node: string }[] = []
   nowMs = 0
   readonly #store = new Map<string, { value: unknown; revision: number }>()
   readonly #broken: unknown[] = []
@@ -107,7 +108,12 @@ export class World {
       [...this.#store].filter(([key]) => key.startsWith(prefix))
     return {
       specs: under('specs/').map(([, { revision, value }]) => ({ ...(value as StoredSpec), revision })),
-      observed: { nodes: [...this.members].map((id) => this.#node(id)), workloads: new Map(this.workloads), mayChangeVoters: true },
+      observed: {
+        nodes: [...this.members].map((id) => this.#node(id)),
+        workloads: new Map(this.workloads),
+        snapshots: this.snapshots,
+        mayChangeVoters: true,
+      },
       memos: new Map(),
       isPaused: this.isPaused,
       notes: (prefix) => new Map(under(prefix).map(([key, { value }]) => [key.slice(prefix.length), value])),

@@ -172,6 +172,12 @@ class PoolPlanner {
   }
 
   #canGo(name: string): boolean {
+    const { off = [], snapshots = [], workloads } = this.#view.observed
+    const isHere = (workload: string): boolean =>
+      off.some(({ id, node }) => id === workload && node === name) ||
+      (workloads.get(workload)?.node === name && workloads.get(workload)?.ended === undefined)
+    // Snapshots leave with their machine. A drain does nothing for those that it has left behind.
+    if (snapshots.some(({ node, workload }) => node === name && !isHere(workload))) return false
     const order = this.#orders.get(name)
     const { homeless, keepersFor, moves } = this.#try(name, order && { ...order, state: 'draining' })
     const isReplaced = (workload: string): boolean => {
@@ -264,11 +270,14 @@ class PoolPlanner {
     return rehearse(all, { ...observed, nodes: [...nodes.values()] }, memos, this.#nowMs)
   }
 
-  /** The newest disks of a virtual machine that is off hold their host too, unless that is gone from its provider. */
+  /** Snapshots and the newest disks of a virtual machine that is off hold their host too, unless that is gone from its provider. */
   #held(name: string, hasDisks = true): readonly string[] {
-    const { off = [], workloads } = this.#view.observed
-    const disks = off.flatMap(({ id, node, sizeBytes }) => (hasDisks && node === name && sizeBytes > 0 ? [id] : []))
-    return [...[...workloads].flatMap(([workload, seen]) => (involves(seen, name) ? [workload] : [])), ...disks]
+    const { off = [], snapshots = [], workloads } = this.#view.observed
+    const stored = [
+      ...off.flatMap(({ id, node, sizeBytes }) => (node === name && sizeBytes > 0 ? [id] : [])),
+      ...snapshots.flatMap(({ node, workload }) => (node === name ? [`snapshots of ${workload}`] : [])),
+    ]
+    return [...[...workloads].flatMap(([workload, seen]) => (involves(seen, name) ? [workload] : [])), ...(hasDisks ? stored : [])]
   }
 
   #change(action: PoolAction['action'], name: string, order: Order, state: Order['state'], why: string): void {

@@ -72,6 +72,7 @@ export function observe(parts: Parts): Observed {
     peers: peersNow(parts),
     workloads,
     off: node.fleet.off(),
+    snapshots: node.fleet.snapshotHolders?.(),
     lost: new Map([...lostWorkloads(parts)].map(([name, cause]) => [name, lossInWords(parts, name, cause)])),
     placement: { isV3: usesV3(node.flags().flags, 'placement', node.id), links: node.fleet.links() },
     hasOlderMembers: isMixed,

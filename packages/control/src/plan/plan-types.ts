@@ -101,6 +101,8 @@ export interface Observed {
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
   /** The machines that are off, each with the node that has its newest disks. */
   readonly off?: readonly OffWorkload[]
+  /** Which nodes have snapshots of which machines. */
+  readonly snapshots?: readonly { readonly workload: string; readonly node: string }[] | undefined
   /** The durable workloads that have lost their state, each with what to tell its operator. The loop does not start them. */
   readonly lost?: ReadonlyMap<string, string>
   readonly peers?: readonly Peer[]

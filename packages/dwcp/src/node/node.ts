@@ -214,12 +214,14 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       const count = countOf(workload)
       return shards.inTurn(workload, async () => {
         if (count > 1 && !isLaterShard(workload)) await shards.checkLater(workload, count, bytes)
+        const done = shards.doneBefore(workload, count, bytes)
+        const isOnlyIfOther = (shard: WorkloadId): boolean => isDeclared || done.includes(shard)
         const first = await (await durable.programs()).upgrade(
           workload,
           count > 1 ? shardedModule(workload, bytes, count) : bytes,
-          isDeclared,
+          isOnlyIfOther(workload),
         )
-        const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isDeclared)
+        const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isOnlyIfOther)
         const settings = first.isRepeated && !isLaterShard(workload) ? envOfModule(bytes)?.settings : undefined
         if (settings !== undefined) await env.set(workload, settings)
         const upgrade = joinReports([first.report, ...later])

@@ -88,6 +88,18 @@ test('repeating an upgrade of sleeping objects tries only those that were left b
   expect(await readAll(node)).toEqual(NAMES.map(() => [7, undefined]))
 })
 
+test('an upgrade that is completed by a second order is reverted in all shards', LONG, async () => {
+  const node = await start(shared, NAMES, 3)
+  const next = await build(false, 'static migrations = { 1(fields) { fields.amount *= 100 } }')
+  await walletOf(node, 'user-3').hold(true)
+  await expect(node.upgrade('w', next)).rejects.toThrow('only the shards before it')
+  await walletOf(node, 'user-3').hold(false)
+  await node.upgrade('w', next)
+  expect(await readAll(node)).toEqual(NAMES.map(() => [700, undefined]))
+  await node.operations.call('revert', { workload: 'w' })
+  expect(await readAll(node)).toEqual(NAMES.map(() => [7, undefined]))
+})
+
 test('an upgrade does not begin while another is on its way through the shards', LONG, async () => {
   const order: unknown[] = []
   const note: Logger['info'] = ({ workload }, message) => void (message === 'the program was upgraded' && order.push(workload))

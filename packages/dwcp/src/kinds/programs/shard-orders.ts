@@ -84,11 +84,26 @@ export class ShardOrders {
     }
   }
 
-  /** Call this when the first shard has the new program. */
-  async upgradeLater(workload: WorkloadId, count: number, module: Uint8Array, isDeclared: boolean): Promise<(UpgradeReport | undefined)[]> {
+  /** The shards that have this code from an order that has failed half-way. A second upgrade would replace the state that a revert needs. */
+  doneBefore(workload: WorkloadId, count: number, module: Uint8Array): readonly WorkloadId[] {
+    const { sourceOf } = this.#parts
+    if (count === 1 || isLaterShard(workload)) return []
+    const { source } = moduleTraits(module)
+    const known = [workload, ...laterShards(workload, count)].filter((shard) => sourceOf(shard) !== undefined)
+    const done = known.filter((shard) => sourceOf(shard) === source)
+    return done.length < known.length ? done : []
+  }
+
+  /** Call this when the first shard has the new program. @param isDeclared - Whether a shard that runs it already is left as it is. */
+  async upgradeLater(
+    workload: WorkloadId,
+    count: number,
+    module: Uint8Array,
+    isDeclared: (shard: WorkloadId) => boolean,
+  ): Promise<(UpgradeReport | undefined)[]> {
     const reports: (UpgradeReport | undefined)[] = []
     for (const shard of laterShards(workload, count)) {
-      const { upgrade } = await this.#parts.orders.upgrade(shard, module, { isDeclared }).catch((error: unknown) => {
+      const { upgrade } = await this.#parts.orders.upgrade(shard, module, { isDeclared: isDeclared(shard) }).catch((error: unknown) => {
         throw explained(error, `${shard} could not be upgraded`, `only the shards before it run the new program: upgrade ${workload} again`)
       })
       reports.push(upgrade)

@@ -15,12 +15,12 @@ const SAMPLE_BYTES = 64 * 1024
 const SAMPLE_PAUSE = 7
 
 /**
- * At these rates, pages without former content get one level of zstd. It keeps up with the link, and the next saves at most 2 % of a
- * guest's memory for half as much time again. A choice by cost would follow the noise of a busy host and of a link that is just starting,
- * and lose both bytes and time. Pages that pass the image get a lower one, since their host also runs a large guest and compares its pages.
- * They get it at lower rates too: a link that has carried little is forecast too low, and slow packing would keep it so.
+ * At these rates, pages without former content get one level of zstd. It keeps up with the link, and higher ones save 3 % for twice the
+ * time. A choice by cost would follow the noise of a busy host and of a link that is just starting, and lose both bytes and time.
+ * Pages that pass the image get a lower one, since their host also runs a large guest and compares its pages. They get it at lower rates
+ * too: a link that has carried little is forecast too low, and slow packing would keep it so.
  */
-const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 2, passingLevel: 1 } as const
+const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3, passingLevel: 1 } as const
 
 /**
  * At these rates, pages with former content always become compressed page deltas. Raw ones take hardly less time there, and ten times the

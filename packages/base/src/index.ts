@@ -38,6 +38,7 @@ export { type ControlArguments, type ControlHandler, serveControl } from './cont
 export { Deferred } from './deferred.js'
 export { disposable, disposeOnError, registerOnce } from './disposable.js'
 export { type ReplaceFileOptions, replaceFile, type UntilRoomOptions, untilRoom, writeAgain, writeAll } from './durable-file.js'
+export { detailsOf } from './error-details.js'
 export { asError, codeOf, ignoring, isAddressInUse, isSystemError, messageOf } from './error-text.js'
 export {
   APPEND_TIMEOUT_MS,

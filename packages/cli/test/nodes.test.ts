@@ -117,7 +117,9 @@ test('a target that the node does not know and a port that is taken are each sai
   expect((await run('migrate', 'kv', '--to', 'b')).stderr).toContain('a knows no node "b": give its address')
   expect((await run('migrate', 'kv', '--to', 'tape:x')).stderr).toContain('the package that adds the target "tape:"')
   const { stderr } = await run('node', '--node-id', 'b', '--dir', `${a.directory}-b`, '--listen', a.address)
-  expect(stderr).toBe(`dwcp: EADDRINUSE: address already in use ${a.address}\n`)
+  expect(stderr).toBe(
+    `dwcp: EADDRINUSE: address already in use ${a.address}: end the process that listens there, or give this node another port\n`,
+  )
 })
 
 test('a program is run again on its first node after it moved away and ended there', async () => {

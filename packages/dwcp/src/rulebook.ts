@@ -233,7 +233,8 @@ export async function callAsTenant<T>(tenant: string | undefined, workload: Work
   checkString('workload', workload)
   checkFunction('call', call)
   if (tenant === undefined) return call()
-  const missing = (): Error => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload}`, { details: { workload } })
+  const missing = (): Error =>
+    new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload}`, { details: { workload, reason: 'missing' } })
   if (!workload.startsWith(`${tenant}/`)) throw missing()
   // The refusal of a spec's name lists only the tenant's own workloads.
   const isMissing = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') && error.details['isSpec'] !== true

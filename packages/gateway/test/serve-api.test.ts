@@ -1,7 +1,7 @@
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { get } from 'node:https'
-import { type DwcpNode, defineOperation, ROLES, type Role } from '@dwcp/core'
+import { DwcpError, type DwcpNode, defineOperation, ROLES, type Role } from '@dwcp/core'
 import { kv } from '@dwcp/core/samples'
 import { ManualClock } from '@dwcp/sim'
 import { Validator } from '@seriousme/openapi-schema-validator'
@@ -96,6 +96,35 @@ test('a wrong request is refused with its cause, and without its body', async ()
     expect([path, response.status, text, text.includes('secret')]).toEqual([path, status, expect.stringContaining(cause), false])
   }
   expect((await fetch(`${api.url}/v1/status`, { method: 'POST' })).headers.get('www-authenticate')).toBe('Bearer')
+})
+
+test('an error has its details at each gateway, without the files of the node', async () => {
+  for (const gateway of [api, other]) {
+    const move = (to: string): Promise<unknown> => as('deployer', gateway).call('fleet-migrate', { workload: 'shop/room', to })
+    await expect(move('nowhere')).rejects.toMatchObject({
+      code: 'ERR_CORE_UNKNOWN_NODE',
+      details: { node: 'nowhere', reason: 'unknown-node' },
+    })
+    await expect(move(a.id)).rejects.toMatchObject({
+      code: 'ERR_GATEWAY_REQUEST',
+      details: { workload: 'shop/room', reason: 'already-there' },
+    })
+  }
+  const refused = { a: 'it is draining', b: 'cannot read /data/b/db', c: 'db.json differs' }
+  const details = { workload: 'shop/room', path: '/data/a', directory: 'data', limitBytes: 7, refused }
+  const handle = (): Promise<null> => Promise.reject(new DwcpError('ERR_CORE_NO_ROOM', 'no room', { details }))
+  using _added = a.operations.add({
+    failing: defineOperation({ summary: '', right: 'view', role: 'viewer', args: v.object({}), result: v.null(), handle }),
+  })
+  expect(
+    await as('viewer')
+      .call('failing', {})
+      .catch((error: DwcpError) => error.details),
+  ).toEqual({
+    workload: 'shop/room',
+    limitBytes: 7,
+    refused: { a: 'it is draining', b: 'see the message', c: 'see the message' },
+  })
 })
 
 test('an added operation gets its user and trace, streams its events, and is cancelled when its caller leaves', async () => {

@@ -326,14 +326,18 @@ class AgreedOwnership implements GroupOwnership {
   }
 
   #submit(what: Exclude<StoreCommand, 'bury'>, workload: WorkloadId, options: CommandOptions = {}): Promise<Grant> {
-    return this.#queues.run(workload, async () => this.#grantOrThrow(workload, await this.#store.submit(what, workload, options)))
+    return this.#queues.run(workload, async () =>
+      this.#grantOrThrow(workload, await this.#store.submit(what, workload, options), what === 'create'),
+    )
   }
 
-  #grantOrThrow(workload: WorkloadId, { outcome, record }: Answer): Grant {
+  #grantOrThrow(workload: WorkloadId, { outcome, record }: Answer, isNew = false): Grant {
     if (outcome === 'done' && record !== undefined) return grantOf(record)
     const details = { workload }
     if (outcome === 'wrong epoch')
-      throw new DwcpError('ERR_OWNERSHIP_EPOCH', `somebody was faster with ${workload}: ${describe(record)}`, { details })
+      throw new DwcpError('ERR_OWNERSHIP_EPOCH', `somebody was faster with ${workload}: ${describe(record)}`, {
+        details: { workload, reason: isNew ? 'name-taken' : 'other-epoch' },
+      })
     if (outcome === 'active')
       throw new DwcpError('ERR_OWNERSHIP_ACTIVE', `${workload} cannot be taken back: ${describe(record)}`, { details })
     throw new DwcpError('ERR_OWNERSHIP_REFUSED', `the group refused the change of ${workload}: ${outcome}`, { details })

@@ -1,5 +1,7 @@
 // The control protocol was released as a part of the command, so its errors have the command's codes.
-import { DwcpError } from '@dwcp/interface'
+
+import { DwcpError, isDwcpError } from '@dwcp/interface'
+import { detailsOf } from '../error-details.js'
 import { asError, codeOf, messageOf } from '../error-text.js'
 
 /** An error as it is sent to another process or printed as JSON. */
@@ -27,8 +29,8 @@ export const errorRecord = (error: unknown): ErrorRecord => ({
 })
 
 /** An operation refuses an argument with a TypeError or a RangeError, whose class does not get through the socket. */
-export function operationErrorRecord(error: unknown): ErrorRecord {
-  const record = errorRecord(error)
+export function operationErrorRecord(error: unknown): ErrorRecord & Pick<DwcpError, 'details' | 'retryable'> {
+  const record = { ...errorRecord(error), retryable: isDwcpError(error) && error.retryable, details: detailsOf(error) }
   const isRefusal = record.code === 'ERR_UNKNOWN' && ['TypeError', 'RangeError'].includes(asError(error).name)
   return isRefusal ? { ...record, code: 'ERR_CLI_USAGE' } : record
 }

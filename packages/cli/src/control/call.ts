@@ -105,9 +105,10 @@ export function createCaller(stream: { readonly input: Readable; readonly output
   }
 }
 
-function errorFrom({ code, message, ...details }: Readonly<Record<string, unknown>>): Error {
+function errorFrom({ code, message, retryable, details, ...flags }: Readonly<Record<string, unknown>>): Error {
   return new DwcpError(typeof code === 'string' ? code : 'ERR_UNKNOWN', typeof message === 'string' ? message : 'no reason was given', {
-    details,
+    retryable: retryable === true,
+    details: { ...(isRecord(details) && details), ...flags },
   })
 }
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { Deferred, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
+import { Deferred, detailsOf, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -67,11 +67,13 @@ const MAX_WORKING = 1024
 /** What a request may have besides its module. */
 const HEADER_BYTES = 4096
 
+/** A node up to 3.3.0 sends none, and ignores them. */
+const Details = v.optional(v.record(v.string(), v.unknown()))
 const EnvelopeSchema = v.variant('kind', [
   v.object({ kind: v.literal('ask'), id: Name, request: v.unknown() }),
   v.object({ kind: v.picklist(['poll', 'cancel', 'working', 'unknown']), id: Name }),
   v.object({ kind: v.literal('answer'), id: Name, value: v.unknown() }),
-  v.object({ kind: v.literal('refusal'), id: Name, code: Name, message: v.string(), retryable: v.boolean() }),
+  v.object({ kind: v.literal('refusal'), id: Name, code: Name, message: v.string(), retryable: v.boolean(), details: Details }),
 ])
 type Envelope = v.InferOutput<typeof EnvelopeSchema>
 const parseEnvelope = messageParser<Envelope>(EnvelopeSchema)
@@ -115,7 +117,10 @@ export class FleetCalls implements Disposable {
     this.#answer = answer
   }
 
-  /** @throws what the peer has thrown; `ERR_CORE_NO_ANSWER` if it is silent, in which case it may have carried the request out. */
+  /**
+   * @throws what the peer has thrown, with the peer as `details.node` unless that names another node; `ERR_CORE_NO_ANSWER` if it is silent,
+   * in which case it may have carried the request out.
+   */
   async call(to: NodeId, request: FleetRequest, signal?: AbortSignal): Promise<unknown> {
     const { clock, isGone } = this.#parts
     const id = randomUUID()
@@ -137,7 +142,7 @@ export class FleetCalls implements Disposable {
       pollMs = reply.kind === 'working' ? WORKING_POLL_MS : RETRY_MS
       if (reply.kind === 'answer') result.resolve(reply.value)
       else if (reply.kind === 'refusal')
-        ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to } }))
+        ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to, ...reply.details } }))
       else if (reply.kind === 'unknown') isMissing = true
       else if (!QUESTION_SILENCE_MS.has(request.kind)) ending.abortAfter(clock, silenceMs, () => unanswered())
     })
@@ -199,7 +204,7 @@ export class FleetCalls implements Disposable {
       reply = { kind: 'answer', id, value: await answer(from, request, cancel.signal) }
     } catch (error) {
       const { code, retryable } = isDwcpError(error) ? error : { code: 'ERR_WORKLOAD_FAILED', retryable: false }
-      reply = { kind: 'refusal', id, code, retryable, message: messageOf(error).slice(0, 4096) }
+      reply = { kind: 'refusal', id, code, retryable, message: messageOf(error).slice(0, 4096), details: detailsOf(error) }
     }
     this.#working.delete(key)
     // Questions may be answered twice, and a peer may be turned away twice. Neither must push the outcome of an order out of memory.

@@ -1,7 +1,16 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse, readFileLimited, renameOver, sleepUntilAborted, syncDirectory, untilRoom } from '@dwcp/base'
-import { type Address, type Logger, type NodeId, systemClock } from '@dwcp/interface'
+import {
+  isAddressInUse,
+  isSystemError,
+  messageOf,
+  readFileLimited,
+  renameOver,
+  sleepUntilAborted,
+  syncDirectory,
+  untilRoom,
+} from '@dwcp/base'
+import { type Address, DwcpError, type Logger, type NodeId, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
@@ -60,7 +69,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
           if (!isAddressInUse(error)) throw error
         }
       }
-      return open({})
+      return open({}).catch((error: unknown) => Promise.reject(isSystemError(error, 'EADDRINUSE') ? portInUse(error, listen?.port) : error))
     },
     saveFrom(peers, nodes, self) {
       const formerHomes = new Map(Object.entries(former.homes ?? {}))
@@ -106,4 +115,10 @@ function parse(text: string): v.InferOutput<typeof BookSchema> {
   } catch {
     return { peers: {} }
   }
+}
+
+/** The code and the fields of the system's error stay, since released programs look for them. */
+function portInUse(cause: unknown, port: number | undefined): Error {
+  const message = `${messageOf(cause)}: end the process that listens there, or give this node another port`
+  return Object.assign(new DwcpError('EADDRINUSE', message, { cause, details: { port, reason: 'port-in-use' } }), cause)
 }

@@ -12,7 +12,7 @@ import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseAddress } from '../links/peer-directory.js'
-import type { MigrationTargets } from '../scheduling/migration-targets.js'
+import { type MigrationTargets, requireMove } from '../scheduling/migration-targets.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 import type { Starter } from './starter.js'
@@ -64,7 +64,9 @@ export class Mover {
     if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return to
     if (typeof to === 'string' && !to.includes(':')) {
       const remedy = ['give its address as host:port', ...this.#parts.targets.hints(to)].join(', or ')
-      throw new DwcpError('ERR_CORE_ADDRESS', `${this.#self} knows no node "${to}": ${remedy}`)
+      throw new DwcpError('ERR_CORE_ADDRESS', `${this.#self} knows no node "${to}": ${remedy}`, {
+        details: { node: to, reason: 'unknown-node' },
+      })
     }
     return network.resolve(typeof to === 'string' ? parseAddress(to) : to, signal)
   }
@@ -94,7 +96,7 @@ export class Mover {
     const there = table.location(workload)?.owner ?? view.holders(workload)[0]?.node
     const hint = there === undefined ? `it runs ${table.names().join(', ') || 'none'}` : `it is on ${there}`
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload} on node ${this.#self}: ${hint}`, {
-      details: { workload },
+      details: { workload, ...(there === undefined ? { reason: 'missing' } : { reason: 'elsewhere', owner: there }) },
     })
   }
 
@@ -146,6 +148,7 @@ export class Mover {
   /** Refuses a node that may not get the workload's state. */
   async #requireTarget(workload: WorkloadId, target: NodeId): Promise<void> {
     const { group, network, reputation, room, table, view } = this.#parts
+    requireMove(workload, this.#self, target)
     group?.requireMember(target)
     if (table.isDurable(workload)) this.#parts.scheduler.requireDurable(workload, room.needsOf(workload).kind, target)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
@@ -161,16 +164,16 @@ export class Mover {
     const { calls, closing, counter, migrator, network, progress, publisher, room, view } = this.#parts
     await this.#requireTarget(workload.id, target)
     const uses = this.#parts.table.programs.usesOf(workload.id)
-    if (uses.length > 0 && target !== this.#self && view.supports(target, 'effect-checks'))
+    if (uses.length > 0 && view.supports(target, 'effect-checks'))
       await this.#parts.scheduler.ask(target, { kind: 'effects', workload: workload.id, uses }, options.signal)
     const needs = room.needsOf(workload.id)
     if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
       // Only a node's greeting tells whether it understands the question.
       const { fleet, greetings } = network
-      const isKnown = (): boolean => target === this.#self || view.isMember(target) || greetings.fleets.has(target)
+      const isKnown = (): boolean => view.isMember(target) || greetings.fleets.has(target)
       if (!isKnown()) greetings.dial(target)
       await view.until(isKnown, GREETING_WAIT_MS)
-      if (needs.domain === 'trusted' && target !== this.#self) {
+      if (needs.domain === 'trusted') {
         // Only its record tells whether the node would keep the demand.
         await view.until(() => view.isMember(target), GREETING_WAIT_MS)
         const why = whyUnable(view.metadata(target)?.kinds, needs)

@@ -145,7 +145,7 @@ export class Scheduler {
   unknownNode(node: NodeId): DwcpError {
     const known = [this.#self, ...this.#parts.view.alive()].slice(0, 20).join(', ')
     return new DwcpError('ERR_CORE_UNKNOWN_NODE', `the fleet has no node named ${node}: choose auto or a name such as ${known}`, {
-      details: { node },
+      details: { node, reason: 'unknown-node' },
     })
   }
 

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'
@@ -7,7 +7,7 @@ import { isLaterShard } from '../kinds/programs/calls/shards.js'
 import { loadProgram, loadStored, requireOwnCaller } from '../kinds/programs/operations/program-file.js'
 import { tryUpgrade } from '../kinds/programs/operations/upgrade-operations.js'
 import { withSettings } from '../kinds/programs/settings/module-settings.js'
-import { unknownScheme } from '../scheduling/migration-targets.js'
+import { requireMove, unknownScheme } from '../scheduling/migration-targets.js'
 import { forEachWorkload } from './entry/each-workload.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Base64, Count, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './entry/schemas.js'
@@ -170,8 +170,4 @@ async function reviveFailed(
   )
   if (v.is(v.object({ id: Text }), first)) return first
   throw new DwcpError('ERR_WORKLOAD_STATE', `no workload of ${name} has a program that has failed`, { details: { workload: name } })
-}
-
-function requireMove(workload: WorkloadId, from: NodeId, to: NodeId): void {
-  if (from === to) throw new RangeError(`${workload} is on ${to} already`)
 }

@@ -68,3 +68,11 @@ export function unknownScheme(node: string, to: string): DwcpError | undefined {
   const message = `${node} cannot move workloads to ${to}: start it with the package that adds the target "${scheme}:", or name a node`
   return scheme === undefined ? undefined : new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { scheme } })
 }
+
+/** @throws a RangeError, as released programs expect, which is also a `DwcpError` with the code `ERR_CORE_ADDRESS`. */
+export function requireMove(workload: WorkloadId, from: string, to: string): void {
+  if (from !== to) return
+  const details = { workload, node: to, reason: 'already-there' }
+  const error = new DwcpError('ERR_CORE_ADDRESS', `${workload} is on ${to} already`, { details })
+  throw Object.assign(Object.setPrototypeOf(error, RangeError.prototype), { name: 'RangeError' })
+}

@@ -34,5 +34,5 @@ export async function freeName(
 
 export function nameTaken(workload: WorkloadId, why: string, cause?: unknown): DwcpError {
   const message = `there is a workload named ${workload} already: ${why}, or choose another name`
-  return new DwcpError('ERR_OWNERSHIP_EPOCH', message, { cause, details: { workload } })
+  return new DwcpError('ERR_OWNERSHIP_EPOCH', message, { cause, details: { workload, reason: 'name-taken' } })
 }

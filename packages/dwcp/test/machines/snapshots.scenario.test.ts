@@ -62,7 +62,11 @@ test('later snapshots store only the changes, follow their machine, and each is 
     ['b', 1],
     ['b', 1],
   ])
-  await expect(call(b, 'take', { name: 'one' })).rejects.toThrow('delete it, or choose another name')
+  await expect(call(b, 'take', { name: 'one' })).rejects.toMatchObject({
+    message: expect.stringContaining('delete it, or choose another name'),
+    details: { reason: 'name-taken' },
+  })
+  await expect(call(b, 'delete', { name: 'none' })).rejects.toMatchObject({ code: 'ERR_CORE_SNAPSHOT', details: { reason: 'missing' } })
 
   await call(b, 'delete', { name: 'one' })
   expect(await call(a, 'restore', { name: 'three' })).toMatchObject({ node: 'b', isRunning: false })

@@ -20,7 +20,7 @@ const KEY = parameter('Idempotency-Key', 'header', 'A call that is repeated with
 const ERROR = {
   type: 'object',
   required: ['code', 'message'],
-  properties: { code: TEXT, message: TEXT, retryable: { type: 'boolean' }, name: TEXT, stack: TEXT },
+  properties: { code: TEXT, message: TEXT, retryable: { type: 'boolean' }, details: { type: 'object' }, name: TEXT, stack: TEXT },
 }
 
 const DRY_RUN = {

@@ -5,6 +5,7 @@ import type { DwcpNode } from '@dwcp/core'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
+import { errorForTenant } from '../http/public-details.js'
 import { RateLimit } from '../http/rate-limit.js'
 import { MAX_CALL_BYTES, traceOf } from '../http/requests.js'
 import { type Gateway, type GatewayOptions, openServer, type Routes, type ServerParts } from '../http/server.js'
@@ -109,7 +110,9 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     using _admitted = held.length === 1 ? await admit(held[0]) : undefined
     const inRole = async <T>(caller: ApiCaller, work: () => Promise<T>): Promise<T> => {
       using _late = held.length === 1 ? undefined : await admit(caller)
-      return await work()
+      return await work().catch((error: unknown) =>
+        Promise.reject(caller.tenant === undefined ? error : errorForTenant(error, caller.tenant)),
+      )
     }
     rate.take(who)
     // A stream ends when its token does, but not when that cannot be checked for a moment.

@@ -145,7 +145,8 @@ const isUnknownRoute = (error: unknown): boolean =>
   isDwcpError(error) && (error.details['isUnknownOperation'] === true || olderMessages.lacksOperation(error.message))
 
 function errorOf(text: string): Error {
-  const { code, message, retryable, ...details } = JSON.parse(text).error
+  const { code, message, retryable, details: given, ...others } = JSON.parse(text).error
+  const details = { ...given, ...others }
   if (typeof code !== 'string') return new Error('its answer is not one of this API')
   // The stack of what a class has thrown has the lines of its source, which say more than ours.
   const { stack } = details

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { asError, codeOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
+import { publicDetails } from './public-details.js'
 
 /** An error as a caller gets it. */
 export interface Failure {
@@ -25,17 +26,19 @@ const STATUSES: Readonly<Record<number, RegExp>> = {
 
 export function failureOf(thrown: unknown): Failure {
   const { name, message } = asError(thrown)
+  const details = publicDetails(thrown)
   if (isDwcpError(thrown, 'ERR_CORE_HANDED_OVER') && typeof thrown.details['location'] === 'string')
-    return { status: 307, error: { code: thrown.code, message, retryable: false, ...thrown.details } }
-  // An operation refuses an argument with these two.
-  const code = !isDwcpError(thrown) && (name === 'TypeError' || name === 'RangeError') ? 'ERR_GATEWAY_REQUEST' : codeOf(thrown)
+    return { status: 307, error: { code: thrown.code, message, retryable: false, ...thrown.details, details } }
+  // An operation refuses an argument with these two. What a class has thrown may have the same name.
+  const isRefusal = (name === 'TypeError' || name === 'RangeError') && (!isDwcpError(thrown) || thrown.code === 'ERR_CORE_ADDRESS')
+  const code = isRefusal ? 'ERR_GATEWAY_REQUEST' : codeOf(thrown)
   // The program has not carried the request out, and can take it later.
-  if (isDwcpError(thrown) && thrown.details['isFull'] === true) return { status: 503, error: { code, message, retryable: true } }
+  if (isDwcpError(thrown) && thrown.details['isFull'] === true) return { status: 503, error: { code, message, retryable: true, details } }
   const retryable = isDwcpError(thrown) && thrown.retryable
   const status = Object.entries(STATUSES).find(([, codes]) => codes.test(code))?.[0] ?? (retryable ? 503 : isDwcpError(thrown) ? 409 : 500)
   const ofProgram = code.endsWith('_PROGRAM_THREW') && { name, stack: asError(thrown).stack }
   const ofRoute = isDwcpError(thrown) && thrown.details['isUnknownOperation'] === true && { isUnknownOperation: true }
-  return { status: Number(status), error: { code, message, retryable, ...ofProgram, ...ofRoute } }
+  return { status: Number(status), error: { code, message, retryable, details, ...ofProgram, ...ofRoute } }
 }
 
 export function sendFailure(response: ServerResponse, { status, error }: Failure): void {

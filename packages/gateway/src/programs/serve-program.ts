@@ -109,7 +109,8 @@ export async function serveProgram(
     function describe(thrown: unknown): Failure {
       const failure = failureOf(thrown)
       const { code, message, stack = message } = failure.error
-      if (/^ERR_(GATEWAY_.*|PROGRAM_FEED_GAP)$/.test(code) || failure.status === 307) return failure
+      if (/^ERR_(GATEWAY_.*|PROGRAM_FEED_GAP)$/.test(code) || failure.status === 307)
+        return { ...failure, error: { ...failure.error, details: undefined } }
       const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER)$/.test(code)
       const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
       if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)

@@ -17,6 +17,10 @@ export function machineError(code: MachineErrorCode, message: string, cause?: un
   return new DwcpError(code, message, cause === undefined ? {} : { cause })
 }
 
+export function snapshotError(reason: 'name-taken' | 'missing' | 'damaged', message: string): DwcpError<MachineErrorCode> {
+  return new DwcpError('ERR_MACHINE_SNAPSHOT', message, { details: { reason } })
+}
+
 /** The error for a definition that says another thing here than on the source. `what` ends in its verb or a colon. */
 export function differs(file: string, what: string, here: string | undefined, there: string | undefined): DwcpError<MachineErrorCode> {
   return machineError('ERR_MACHINE_DIFFERS', `${file} differs from the source's: ${what} ${here} on the target, and ${there} on the source`)

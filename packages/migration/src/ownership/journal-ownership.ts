@@ -98,7 +98,7 @@ export function createJournalOwnership(
         const record = records.get(workload)
         if (record !== undefined && record.state !== 'ended' && record.state !== 'none') {
           throw new DwcpError('ERR_OWNERSHIP_EPOCH', `workload ${workload} exists already (${describe(record)}); choose another name`, {
-            details: { workload },
+            details: { workload, reason: 'name-taken' },
           })
         }
         const first = firstRecordOf(record, { workload, lineage: `${durable ? DURABLE_LINEAGE : ''}${crypto.randomUUID()}`, epoch: 1 })

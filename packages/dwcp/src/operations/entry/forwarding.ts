@@ -14,7 +14,9 @@ export async function handleAsOwner(entry: Operation, args: unknown, context: Op
   const { epoch, workload = '' } = entry.forwarding === undefined ? {} : v.parse(Subject, args)
   const now = context.runtime.ownership.known(workload)?.epoch
   if (epoch === undefined || epoch === now) return entry.handle(args, context)
-  throw new DwcpError('ERR_OWNERSHIP_EPOCH', `the command is for epoch ${epoch} of ${workload}, which has moved or begun anew since`)
+  throw new DwcpError('ERR_OWNERSHIP_EPOCH', `the command is for epoch ${epoch} of ${workload}, which has moved or begun anew since`, {
+    details: { workload, reason: 'other-epoch' },
+  })
 }
 
 /** Carries an operation out here, or has the owner of its workload do it. */
@@ -63,11 +65,11 @@ function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: 
 /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
 export async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
   const { disks, names, view } = context.fleet
-  const unknown = (message: string, known?: Pick<WorkloadStatus, 'status'>): DwcpError =>
-    new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, ...(known && { status: known.status }) } })
+  const unknown = (reason: string, message: string, known?: Pick<WorkloadStatus, 'status'>): DwcpError =>
+    new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, reason, ...(known && { status: known.status }) } })
   const namesakes = await findNamesakes(workload, context)
   if (namesakes.length > 1)
-    throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: run the command on the right one`)
+    throw unknown('ambiguous', `${namesakes.join(' and ')} each run a workload named ${workload}: run the command on the right one`)
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
   // An owner that cannot load a workload does not list it, and still takes `end` and `revive` for it.
@@ -76,19 +78,19 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
     return owner
   const off = context.fleet.statuses.off().find(({ id }) => id === workload)
   if (off !== undefined)
-    throw unknown(`no node of the fleet runs ${workload}: it ${statusInWords(off.status)}, on ${off.node}. Start it first`, off)
+    throw unknown('off', `no node of the fleet runs ${workload}: it ${statusInWords(off.status)}, on ${off.node}. Start it first`, off)
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
   const [known] = context.fleet.statuses.known(workload)
   const fate = context.runtime.ownership.known(workload)?.ended
-  if (known?.status === 'lost') throw unknown(`${workload} is ${LOST_IN_WORDS}`, known)
-  if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`, known)
-  if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`, known)
+  if (known?.status === 'lost') throw unknown('lost', `${workload} is ${LOST_IN_WORDS}`, known)
+  if (last === undefined && fate !== undefined) throw unknown('ended', `no node of the fleet runs ${workload} any more: ${fate}`, known)
+  if (last === undefined || view.isMember(last)) throw unknown('missing', `no node of the fleet runs ${workload}`, known)
   const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
   const status = deriveStatus({ state: 'moved', isOwnerSilent: !isOlder })
   const message = isOlder
     ? `no node of the fleet says that it runs ${workload}: it was on ${last}, whose older version takes no commands from other nodes`
     : `${workload} ${statusInWords(status)}: it was on ${last}, which is gone`
-  throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last, status } })
+  throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last, status, reason: 'unreachable' } })
 }
 
 /** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */

@@ -142,7 +142,10 @@ test('a snapshot that is cut off leaves nothing, and its name is free', async ()
   await expect(take('one', undefined, [filled(1)], { isCut: true })).rejects.toThrow('the link is cut')
   expect([await store.list(), await readdir(directory)]).toEqual([[], []])
   await take('one', undefined, [filled(1)])
-  await expect(take('one', undefined, [filled(1)])).rejects.toThrow('has a snapshot one already')
+  await expect(take('one', undefined, [filled(1)])).rejects.toMatchObject({
+    message: expect.stringContaining('has a snapshot one already'),
+    details: { reason: 'name-taken' },
+  })
 })
 
 test('a new snapshot does not build on one that has rotted since it was written', async () => {

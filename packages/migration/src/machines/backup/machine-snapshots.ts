@@ -14,7 +14,7 @@ import {
   type WorkloadId,
 } from '@dwcp/interface'
 import { DiskRoom, mib } from '../disks/disk-room.js'
-import { machineError } from '../errors.js'
+import { machineError, snapshotError } from '../errors.js'
 import { machineDirectory } from '../machine-files.js'
 import { type ArchivedDisk, type ArchiveHead, ArchiveReader, type Batch, writeArchive } from './archive-format.js'
 import { invalid } from './archive-input.js'
@@ -73,7 +73,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
   take(id: WorkloadId, { description, identity, name, parent: wanted, read, signal }: SnapshotOrder): Promise<readonly string[]> {
     if (!NAME.test(name)) return Promise.reject(new RangeError(`${JSON.stringify(name)} is not the name of a snapshot`))
     return this.#inTurn(id, signal, async (links) => {
-      if (links.some((link) => link.name === name)) throw machineError('ERR_MACHINE_SNAPSHOT', `${id} has a snapshot ${name} already`)
+      if (links.some((link) => link.name === name)) throw snapshotError('name-taken', `${id} has a snapshot ${name} already`)
       const notes: string[] = []
       const candidate = links.find((link) => wanted !== undefined && link.name === wanted)
       await using content = new SnapshotContent()
@@ -162,7 +162,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
     const link = (await this.#links(id, work.signal)).find((one) => one.state === state)
     // The receiver would notice damage too, but only here does it become known.
     if (link === undefined || !(await this.#isSound(link, work.signal)))
-      throw machineError('ERR_MACHINE_SNAPSHOT', `the file of a snapshot of ${id} is gone or damaged`)
+      throw snapshotError('damaged', `the file of a snapshot of ${id} is gone or damaged`)
     await sink(bytesOfFile(link.path), work.signal)
   }
 
@@ -240,7 +240,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
   /** Puts a file that has arrived among the others. It first replaces the one of its state, so that there are never two. */
   async #join(id: WorkloadId, part: string, { name, state }: SnapshotFile, links: readonly Link[]): Promise<void> {
     if (name !== undefined && links.some((link) => link.name === name && link.state !== state))
-      throw machineError('ERR_MACHINE_SNAPSHOT', `${id} has a snapshot ${name} already`)
+      throw snapshotError('name-taken', `${id} has a snapshot ${name} already`)
     const former = links.find((link) => link.state === state)
     if (former !== undefined) await rename(part, former.path)
     await this.#place(id, former?.path ?? part, fileNameOf(state, name ?? former?.name))
@@ -293,7 +293,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
    */
   async #load(content: SnapshotContent, link: Link | undefined, links: readonly Link[], signal: AbortSignal): Promise<void> {
     if (link === undefined) return
-    const damaged = (why: string): Error => machineError('ERR_MACHINE_SNAPSHOT', `the snapshot ${link.name} is damaged: ${why}`)
+    const damaged = (why: string): Error => snapshotError('damaged', `the snapshot ${link.name} is damaged: ${why}`)
     const chain = chainOf(link, links)
     const problem = problemOf(chain)
     if (problem !== undefined) throw damaged(problem)
@@ -390,6 +390,6 @@ function streamOf(head: ArchiveHead, batches: AsyncIterable<Batch>): AsyncIterab
 
 function named(links: readonly Link[], id: WorkloadId, name: string): Link {
   const link = links.find((one) => one.name === name)
-  if (link === undefined) throw machineError('ERR_MACHINE_SNAPSHOT', `${id} has no snapshot ${name} on this node`)
+  if (link === undefined) throw snapshotError('missing', `${id} has no snapshot ${name} on this node`)
   return link
 }

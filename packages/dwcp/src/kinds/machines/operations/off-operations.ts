@@ -125,7 +125,7 @@ export async function startMachine(
     return start(given.id === undefined ? (known ?? machine) : machine, given)
   }
   if (declared === undefined || !id.startsWith(`${tenant}/`))
-    throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${id}`, { details: { workload: id } })
+    throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${id}`, { details: { workload: id, reason: 'missing' } })
   const { placement: _placement, ...status } = await start(declared, { on: 'auto' }).catch((error: unknown) => {
     // This error and the placement tell how full the nodes are.
     throw isDwcpError(error, 'ERR_CORE_NO_ROOM') ? new DwcpError(error.code, `there is no place for ${id}`, { retryable: true }) : error

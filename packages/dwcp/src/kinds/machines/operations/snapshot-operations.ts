@@ -76,7 +76,8 @@ export const SNAPSHOT_OPERATIONS: Operations = {
         const { name, workload } = args
         const { machine, snapshot } = await planRestore(args, context)
         const { isRunning = false, notes } = await stepOn(machine.node, { step: 'restore', workload, name, from: snapshot.node }, context)
-        if (!machine.isOff && !isRunning) throw snapshotError(workload, notes.at(-1) ?? `${workload} has its disks, but is off`)
+        if (!machine.isOff && !isRunning)
+          throw snapshotError(workload, 'not-started', notes.at(-1) ?? `${workload} has its disks, but is off`)
         return { node: machine.node, time: listed(snapshot).time, isRunning, notes }
       }),
   }),
@@ -177,10 +178,11 @@ async function take(
   const { identity, node: from } = await findMachine(workload, context)
   const { snapshots } = await surveySnapshots(workload, context)
   const namesake = snapshots.find((one) => one.name === name)
-  if (namesake !== undefined) throw snapshotError(workload, `there is ${snapshotInWords(namesake)}: delete it, or choose another name`)
+  if (namesake !== undefined)
+    throw snapshotError(workload, 'name-taken', `there is ${snapshotInWords(namesake)}: delete it, or choose another name`)
   const most = context.role && context.tenant ? MAX_SNAPSHOTS_OF_TENANT : MAX_SNAPSHOTS
   if (snapshots.length >= most)
-    throw snapshotError(workload, `${workload} has ${snapshots.length} snapshots, and ${most} are allowed: delete one first`)
+    throw snapshotError(workload, 'too-many', `${workload} has ${snapshots.length} snapshots, and ${most} are allowed: delete one first`)
   const { domains, rules } = context.context
   await rules.refresh(workload, context.signal)
   // A node outside the trusted domain is not asked for snapshots, so those of its machine are added where the others are.

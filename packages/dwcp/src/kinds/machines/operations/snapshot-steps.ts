@@ -162,10 +162,10 @@ async function accept(order: Extract<Step, { step: 'accept' }>, work: Work): Pro
   await context.rules.refresh(workload, work.signal)
   await local.read(workload)
   const why = care === undefined ? 'its driver takes none' : context.rules.whyNotOn(workload, node.id)
-  if (care === undefined || why !== undefined) throw snapshotError(workload, `they may not be on ${node.id}: ${why}`)
+  if (care === undefined || why !== undefined) throw snapshotError(workload, 'not-allowed', `they may not be on ${node.id}: ${why}`)
   const requireMachine = (): void => {
     if (!local.records().some(({ id, standing }) => id === workload && standing === 'own'))
-      throw snapshotError(workload, `${workload} is no longer on ${node.id}`)
+      throw snapshotError(workload, 'moved', `${workload} is no longer on ${node.id}`)
   }
   async function* whileWanted(bytes: StoredBytes, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     for await (const piece of afterMoves(bytes, { ...context, ...runtime }, signal)) {
@@ -188,11 +188,11 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
   const { local } = fleet.disks
   const { workload } = order
   const notes: string[] = []
-  const gone = (): Error => snapshotError(workload, `${workload} has left ${node.id} meanwhile: run the command again`)
+  const gone = (): Error => snapshotError(workload, 'moved', `${workload} has left ${node.id} meanwhile: run the command again`)
   let former: { readonly isOff: boolean; readonly isStopped: boolean } | undefined
   const requireRoom = (memoryBytes: number): void => {
     const why = context.rules.whyNotOn(workload, node.id)
-    if (why !== undefined) throw snapshotError(workload, `it may not be on ${node.id}: ${why}`)
+    if (why !== undefined) throw snapshotError(workload, 'not-allowed', `it may not be on ${node.id}: ${why}`)
     context.room.require(workload, withMemory(context.room.needsOf(workload), memoryBytes))
   }
   const takeOver = async (): Promise<void> => {
@@ -240,11 +240,12 @@ async function clone(order: Extract<Step, { step: 'clone' }>, work: Work): Promi
   const { as, name, ports } = order
   await context.rules.refresh(as, signal)
   const why = context.rules.whyNotOn(as, node.id)
-  if (why !== undefined) throw snapshotError(as, `${as} may not be on ${node.id}: ${why}`)
+  if (why !== undefined) throw snapshotError(as, 'not-allowed', `${as} may not be on ${node.id}: ${why}`)
   const { all } = await fleet.disks.survey(as)
   const holder = all[0]?.node ?? (await fleet.names.find(as))?.node ?? (work.runtime.table.has(as) ? node.id : undefined)
-  if (holder !== undefined) throw snapshotError(as, `the name ${as} is in use on ${holder}: choose another one for the clone`)
-  if (context.rules.declaredOf(as) !== undefined) throw snapshotError(as, `a spec declares ${as}: choose another name for the clone`)
+  if (holder !== undefined) throw snapshotError(as, 'name-taken', `the name ${as} is in use on ${holder}: choose another one for the clone`)
+  if (context.rules.declaredOf(as) !== undefined)
+    throw snapshotError(as, 'name-taken', `a spec declares ${as}: choose another name for the clone`)
   const notes = await withArchive(order, { use: 'clone', ...withoutUndefined({ snapshot: name }) }, work, (archive) =>
     storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports, others: fleet.disks.newest() } }),
   )
@@ -298,7 +299,7 @@ async function withArchive<T>(
     // An archive that was whole is used, whatever its sender says afterwards.
     return await (result ?? Promise.reject(error)).catch(() => Promise.reject(error))
   }
-  if (result === undefined) throw snapshotError(workload, `${from} has sent no archive of ${workload}`)
+  if (result === undefined) throw snapshotError(workload, 'unreachable', `${from} has sent no archive of ${workload}`)
   return result
 }
 

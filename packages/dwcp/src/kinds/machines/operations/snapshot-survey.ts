@@ -108,11 +108,16 @@ export async function findSnapshot(
   if (found !== undefined)
     throw snapshotError(
       workload,
+      'ambiguous',
       `${[found, ...others].map(({ node }) => node).join(' and ')} each have a snapshot ${name}: choose one with --on`,
     )
   const names = snapshots.length === 0 ? '' : `; it has ${snapshots.map((one) => one.name).join(', ')}`
   const silent = unanswered.length === 0 ? '' : `. It may be on ${unanswered.join(' or ')}, which does not answer`
-  throw snapshotError(workload, `${workload} has no snapshot ${name}${on === undefined ? '' : ` on ${on}`}${names}${silent}`)
+  throw snapshotError(
+    workload,
+    unanswered.length === 0 ? 'missing' : 'unreachable',
+    `${workload} has no snapshot ${name}${on === undefined ? '' : ` on ${on}`}${names}${silent}`,
+  )
 }
 
 export function snapshotInWords({ isOfFormerDisks, name, node, takenMs, workload }: PlacedSnapshot): string {
@@ -120,5 +125,7 @@ export function snapshotInWords({ isOfFormerDisks, name, node, takenMs, workload
   return `the snapshot ${name} of ${whose} (taken ${new Date(takenMs).toISOString().slice(0, 19)}Z, on ${node})`
 }
 
-export const snapshotError = (workload: WorkloadId, message: string): DwcpError =>
-  new DwcpError('ERR_CORE_SNAPSHOT', message, { details: { workload } })
+type SnapshotReason = 'missing' | 'unreachable' | 'ambiguous' | 'name-taken' | 'too-many' | 'not-allowed' | 'moved' | 'not-started'
+
+export const snapshotError = (workload: WorkloadId, reason: SnapshotReason, message: string): DwcpError =>
+  new DwcpError('ERR_CORE_SNAPSHOT', message, { details: { workload, reason } })

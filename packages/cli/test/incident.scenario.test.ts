@@ -49,6 +49,7 @@ test('status, lists, checks and log follow a group that loses its members', { ti
     ['cluster', 'status'],
   ])
     await vi.waitFor(async () => expect(await on('b', ...check)).toMatchObject({ status: 0, stderr: '' }), WAIT)
+  await expect.poll(() => a.fleet.workloads().map(({ id }) => id), WAIT).toEqual(['ledger', 'orders'])
 
   await c.close()
   const problems =

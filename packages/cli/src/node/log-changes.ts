@@ -51,20 +51,14 @@ function levelOf({ cause, state, status }: WorkloadStatus): LogLevel {
 
 async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortSignal): Promise<void> {
   const states = new Map<string, FleetMember['state']>()
-  /** The fleet forgets the workloads of a node as soon as that is gone. */
-  const ran = new Map<string, readonly string[]>()
+  const ranOn = (gone: string): readonly string[] =>
+    (fleet.workloadsOfGone?.() ?? []).flatMap(({ id, node }) => (node === gone ? [id] : [])).toSorted()
   const look = (): void => {
-    const running = fleet.workloads()
     for (const { id, isSelf, state } of fleet.nodes()) {
-      if (state !== 'gone')
-        ran.set(
-          id,
-          running.filter(({ node }) => node === id).map((workload) => workload.id),
-        )
       const before = states.get(id)
       states.set(id, state)
       if (isSelf || state === before) continue
-      const workloads = state === 'gone' ? ran.get(id) : undefined
+      const workloads = state === 'gone' ? ranOn(id) : undefined
       const text = `node ${id} ${changeText(before, state)}${workloads?.length ? `; it ran ${workloads.join(', ')}` : ''}`
       tell(`node ${id}`, state === 'alive' ? 'info' : 'warn', text, { event: 'member', id, state, ...withoutUndefined({ workloads }) })
     }
@@ -74,7 +68,7 @@ async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortS
   let timer: NodeJS.Timeout | undefined
   try {
     for await (const { kind } of changes) {
-      if (kind === 'links' || timer !== undefined) continue
+      if (kind !== 'nodes' || timer !== undefined) continue
       timer = setTimeout(() => {
         timer = undefined
         look()

@@ -194,6 +194,8 @@ export interface NodeFleet {
   nodes(only?: NodeId): readonly FleetMember[]
   /** The workloads of all nodes that are not gone, sorted by name. */
   workloads(): readonly FleetWorkload[]
+  /** What the nodes that are listed as gone had when they were last heard. */
+  workloadsOfGone?(): readonly Pick<FleetWorkload, 'id' | 'node'>[]
   /** The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. */
   off(): readonly OffWorkloadStatus[]
   /** Which nodes have snapshots of which machines. Those nodes may be gone. One of 3.3.0 does not tell. */

@@ -124,6 +124,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       name: network.fleet,
       nodes: (only) => (only === undefined ? view.nodes() : view.named(only)),
       workloads: () => statuses.published(),
+      workloadsOfGone: () => view.workloadsOfGone().map(({ id, node }) => ({ id, node })),
       off: () => statuses.off(),
       snapshotHolders: () => view.snapshots().map(({ node, workload }) => ({ workload, node })),
       links: () => view.links(),

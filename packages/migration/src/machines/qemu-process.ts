@@ -116,7 +116,8 @@ export class QemuProcess {
       const qemu = new QemuProcess(files, pid, descriptor, socket)
       // This byte resets QEMU's parser, in which a killed process may have left half a command.
       socket.write(Uint8Array.of(0xff))
-      await unlessAborted(late, qemu.qmp.call('qmp_capabilities'))
+      // QEMU reads commands byte by byte. With `oob`, it reads the next ones while it carries one out, and keeps their order.
+      await unlessAborted(late, qemu.qmp.call('qmp_capabilities', { enable: ['oob'] }))
       return qemu
     } catch (error) {
       socket?.destroy()

@@ -26,6 +26,19 @@ const Capabilities = v.array(v.object({ capability: v.string(), state: v.boolean
 const Children = v.array(v.object({ name: v.string(), type: v.string() }))
 const Tasks = v.array(v.object({ id: v.string(), type: v.string(), status: v.optional(v.string()) }))
 
+interface Storage {
+  readonly disks: readonly DiskStatus[]
+  readonly drives: readonly Drive[]
+  readonly jobs: readonly Task[]
+  readonly shares: readonly Task[]
+}
+
+interface Task {
+  readonly id: string
+  readonly type: string
+  readonly status?: string | undefined
+}
+
 /** The statuses of `query-migrate` in which no migration is in progress. */
 export const MIGRATION_OVER: readonly (string | undefined)[] = [undefined, 'none', 'completed', 'failed', 'cancelled']
 
@@ -37,35 +50,41 @@ export const MIGRATION_OVER: readonly (string | undefined)[] = [undefined, 'none
  */
 export async function requireMovable(qemu: QemuProcess, files: MachineFiles, { definition, id }: MachineRecord): Promise<readonly Drive[]> {
   const { qmp } = qemu
-  const drives = await readDrives(qmp, definition)
+  const storage = await readStorage(qmp, definition)
+  const { drives } = storage
   const [status, ...reasons] = await Promise.all([
     qmp.status(),
     obstaclesToStream(qmp),
-    readDisks(qmp, definition).then((disks) => additions(qmp, drives, disks)),
     definition.disks.length > 0 ? obstaclesToServer(qemu) : Promise.resolve([]),
   ])
   const canMove = CAN_GO_ON.includes(status) || (NEEDS_RESET.includes(status) && drives.every(({ kind }) => kind === 'disk'))
   refuseFor(id, [
     ...(canMove ? [] : [`QEMU cannot move it in the state ${status} (resume, reboot or stop it first)`]),
     ...reasons.flat(),
+    ...additions(storage),
     ...detachedDisks(files, definition),
     ...obstaclesInMemory(definition, !hasNoFile(definition.name)),
   ])
   return drives
 }
 
+/** Asks all its questions at once, since the guest may be waiting. */
+export async function readStorage(qmp: Qmp, definition: MachineDefinition): Promise<Storage> {
+  const [disks, drives, jobs, shares] = await Promise.all([
+    readDisks(qmp, definition),
+    readDrives(qmp, definition),
+    qmp.query(Tasks, 'query-jobs'),
+    qmp.query(Tasks, 'query-block-exports'),
+  ])
+  return { disks, drives, jobs, shares }
+}
+
 /** Checks again when all is sent, since a monitor can change a machine while it moves. */
-export async function requireStillMovable(
-  qmp: Qmp,
-  { definition, id }: MachineRecord,
-  described: readonly Drive[],
-  disks: readonly DiskStatus[],
-): Promise<void> {
-  const drives = await readDrives(qmp, definition)
+export function requireStillMovable(id: string, described: readonly Drive[], storage: Storage): void {
   const nodesOf = (all: readonly Drive[]): string =>
     all.map(({ image, name, node }) => `${name} ${node} ${image['virtual-size']}`).join('\n')
-  const changes = nodesOf(drives) === nodesOf(described) ? [] : ['a drive, its size or its medium was changed during the move (try again)']
-  refuseFor(id, [...changes, ...(await additions(qmp, drives, disks))])
+  const isSame = nodesOf(storage.drives) === nodesOf(described)
+  refuseFor(id, [...(isSame ? [] : ['a drive, its size or its medium was changed during the move (try again)']), ...additions(storage)])
 }
 
 /** Says of each disk that lies in the directory, but has been taken out of the definition, that it would stay behind. */
@@ -102,8 +121,7 @@ async function earlyDevices(qmp: Qmp, parent: string): Promise<readonly string[]
 }
 
 /** What the user has added to the drives of a QEMU, and no move carries. */
-async function additions(qmp: Qmp, drives: readonly Drive[], disks: readonly DiskStatus[]): Promise<readonly string[]> {
-  const [jobs, shares] = await Promise.all([qmp.query(Tasks, 'query-jobs'), qmp.query(Tasks, 'query-block-exports')])
+function additions({ disks, drives, jobs, shares }: Storage): readonly string[] {
   const own = disks.map(({ node }) => node)
   const snapshots = new Set(drives.flatMap(({ image, kind }) => (kind === 'disk' ? (image.snapshots ?? []) : [])).map(({ name }) => name))
   const written = drives.filter(({ isReadOnly, kind }) => kind === 'other' && !isReadOnly)

@@ -268,10 +268,12 @@ export class ReplicatedDisks implements PrimaryReplica {
     this.#gate.hold(isHeld)
   }
 
-  /** Gives the keepers the mark from which the target of a move goes on, behind the last writes of the guest. */
-  async handOver(digest: string): Promise<void> {
+  /** Gives the keepers the mark from which the target of a move goes on, behind the last writes of the guest, which has stopped. */
+  handOver(digest: string): void {
     this.#isHandingOver = true
-    await this.#setMark(digest)
+    // Only the target's QEMU gets that bitmap, which takes a millisecond for each disk. If the move fails, a mark with a bitmap follows.
+    this.#hasWritten = true
+    this.#tellMark(digest)
   }
 
   /** Lets the guest's writes go on without the keepers, so that QEMU can end. Nothing passes the gate any more. */
@@ -418,9 +420,14 @@ export class ReplicatedDisks implements PrimaryReplica {
       .catch(() => undefined)
   }
 
-  async #setMark(mark = newMark()): Promise<void> {
+  async #setMark(): Promise<void> {
+    const mark = newMark()
     this.#hasWritten = false
     await addBitmap(this.#parts.qemu.qmp, this.#definition, mark)
+    this.#tellMark(mark)
+  }
+
+  #tellMark(mark: string): void {
     this.#mark = mark
     this.#push({ kind: 'mark', mark })
   }

@@ -15,7 +15,7 @@ import { loadHash } from '@dwcp/native-rdma/hash'
 import type { LiveBackups } from '../../backup/live-backups.js'
 import type { MachineDefinition } from '../../definition.js'
 import { addBitmap, firstPassBytes, readDisks, removeBitmaps, removeExportBitmaps } from '../../disks/disk-bitmaps.js'
-import { requireStillMovable } from '../../disks/movable.js'
+import { readStorage, requireStillMovable } from '../../disks/movable.js'
 import type { Drive } from '../../disks/open-drives.js'
 import { machineError } from '../../errors.js'
 import { CONSOLE_EXTENSION, withConsole } from '../../guest/console-transfer.js'
@@ -191,9 +191,10 @@ export class MachineSource {
         control.signal.throwIfAborted()
       }
       // The mark only says what the replicas have, so it may travel while the machine is checked.
-      const [, left] = await Promise.all([replica?.handOver(digest.value()), readDisks(qemu.qmp, definition)])
-      requireSentSizes(left, definition)
-      await requireStillMovable(qemu.qmp, record, this.#drives, left)
+      replica?.handOver(digest.value())
+      const left = await readStorage(qemu.qmp, definition)
+      requireSentSizes(left.disks, definition)
+      requireStillMovable(record.id, this.#drives, left)
       this.readyToLeave = replica && passGate(replica, control.signal, link)
       // The engine waits for it, unless the move has failed otherwise.
       this.readyToLeave?.catch(() => undefined)

@@ -323,7 +323,7 @@ export class MachineTarget implements HostingTarget {
     }
     if (this.#state !== 'whole') throw invalid('it ends before the state of the devices')
     const finished = this.#replica?.finish(digest.value(), this.#connections.signal)
-    await Promise.all([loaded.then(() => addBitmap(qemu.qmp, record.definition, digest.value())), finished])
+    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value()), finished])
     this.#enter('loaded')
     return digest.value()
   }

@@ -14,6 +14,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/group-join.scenario.test.ts',
   'packages/cli/test/group.scenario.test.ts',
   'packages/cli/test/limits.scenario.test.ts',
+  'packages/cli/test/machines/cloud-image.scenario.test.ts',
   'packages/cli/test/machines/containers/options.scenario.test.ts',
   'packages/cli/test/machines/containers/registry.scenario.test.ts',
   'packages/cli/test/machines/demo.scenario.test.ts',

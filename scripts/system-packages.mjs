@@ -59,12 +59,11 @@ const PACKAGES = [
   { name: 'qemu-utils', for: MACHINES, present: () => onPath('qemu-img'), without: 'the disks of virtual machines' },
   { name: 'xz-utils', for: MACHINES, present: () => onPath('xz'), without: 'the test guest' },
   { name: 'ovmf', for: ['test', 'debian'], present: () => existsSync('/usr/share/OVMF/OVMF_CODE_4M.fd'), without: 'machines with UEFI' },
-  ...Object.entries({ debootstrap: '/usr/sbin/debootstrap', fdisk: '/sbin/sfdisk', mtools: '/usr/bin/mcopy' }).map(([name, path]) => ({
-    name,
-    for: ['debian'],
-    present: () => existsSync(path),
-    without: 'the test of a Debian machine',
-  })),
+  { name: 'debootstrap', for: ['debian', 'cloud'], present: () => existsSync('/usr/sbin/debootstrap'), without: 'the tests with Debian' },
+  { name: 'openssh-client', for: ['cloud'], present: () => onPath('ssh'), without: 'the test of a cloud image' },
+  { name: 'fdisk', for: ['debian'], present: () => existsSync('/sbin/sfdisk'), without: 'the test of a Debian machine' },
+  { name: 'mtools', for: ['test', 'debian'], present: () => onPath('mcopy'), without: "the tests that read cloud-init's drive" },
+  { name: 'dosfstools', for: ['test'], present: () => existsSync('/sbin/fsck.fat'), without: "the check of cloud-init's drive" },
   ...['podman', 'runc'].map((name) => ({ name, for: ['podman'], present: () => onPath(name), without: 'the comparison of images' })),
   ...Object.entries({ buildah: 'buildah', 'postgresql-client': 'pg_isready' }).map(([name, command]) => ({
     name,
@@ -72,7 +71,7 @@ const PACKAGES = [
     present: () => onPath(command),
     without: 'the test of PostgreSQL in an image',
   })),
-  { name: 'e2fsprogs', for: ['bench', 'debian'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
+  { name: 'e2fsprogs', for: ['bench', 'debian', 'cloud'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
   ...Object.entries(WASM_TOOLS).map(([name, path]) => ({
     name,
     for: ['languages'],

@@ -103,6 +103,10 @@ const MACHINE_PARTS = {
   faults: (words) => runTests(['packages/cli/test/machines/random-faults', ...words], { DWCP_MACHINE_FAULTS: '200' }),
   durable: (words) => runTests(['packages/cli/test/machines/durable-oracle', ...words], { DWCP_DURABLE_FAULTS: '200' }),
   images: compareWithPodman,
+  cloud(words) {
+    installSystemPackages('cloud')
+    return runTests(['packages/cli/test/machines/cloud-image', ...words], {})
+  },
   debian: () => typeGuide('debian', debianFolders),
   postgresql: () => typeGuide('postgresql', postgresqlFolders),
 }

@@ -94,8 +94,8 @@ describe.runIf(canRunGuest)('a Linux guest with ports', { timeout: LIMIT_MS }, (
   })
 
   test('gives its address by DHCP, and knows the names of machines', async () => {
-    const script = `printf '#!/bin/sh\\necho "got $ip/$mask $router $dns $mtu"' >/lease; chmod +x /lease; udhcpc -fqn -O mtu -s /lease`
-    expect(await shell(script)).toContain('got 10.0.2.15/24 10.0.2.2 10.0.2.3 9000')
+    const script = `printf '#!/bin/sh\\necho "got $ip/$mask $router $dns $mtu $domain $search"' >/lease; chmod +x /lease; udhcpc -fqn -O mtu -O search -s /lease`
+    expect(await shell(script)).toContain('got 10.0.2.15/24 10.0.2.2 10.0.2.3 9000 internal internal')
     expect(await shell(`printf 'PING\\nQUIT\\n' | nc Guest.internal 6379`)).toContain('PONG')
     expect(await shell('ping -c 1 -s 20000 guest')).toContain('1 packets received')
   })

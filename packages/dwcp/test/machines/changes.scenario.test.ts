@@ -14,13 +14,13 @@ const seed = (word: string): MachineOptions => ({ cloudInit: { userData: `marker
 const change = ({ node }: Site, changes: MachineOptions, options?: RunOptions): Promise<StartedWorkload> =>
   node.run({ machine: 'vm', ...changes }, options)
 
-async function running(): Promise<Site> {
+async function running(options: MachineOptions = seed('one')): Promise<Site> {
   const a = await openSite('a', { node: { capacity: { memoryBytes: 64 << 20 }, group: { members: ['a'] } } })
   const diskImage = Buffer.alloc(4096)
   // A boot sector that halts.
   diskImage.write('faf4', 'hex')
   diskImage.write('55aa', 510, 'hex')
-  await a.node.run({ machine: 'vm', diskImage, memory: '16MiB', disk: '4MiB', ...seed('one') })
+  await a.node.run({ machine: 'vm', diskImage, memory: '16MiB', disk: '4MiB', ...options })
   return a
 }
 
@@ -44,6 +44,20 @@ test('data for cloud-init changes nothing before the next start', OPTIONS, async
   await change(a, {})
   const [identity, marker] = await seedOn(a)
   expect([identity === first[0], marker]).toEqual([false, 'marker-three'])
+})
+
+test('a machine without data has a drive for cloud-init, keeps its identity, and takes data while it runs', OPTIONS, async () => {
+  const a = await running({})
+  const first = await seedOn(a)
+  expect(first).toEqual([expect.stringContaining('instance-id')])
+  expect(await readFile(join(a.definitions, 'raw'), 'latin1')).toMatch(/"local-hostname":"vm".*"search":\["internal"]/s)
+  await stop(a)
+  await change(a, { cpus: 2 })
+  expect((await change(a, seed('one'))).pending).toContain('new data for cloud-init')
+  expect(await seedOn(a)).toEqual(first)
+  await stop(a)
+  await change(a, {})
+  expect(await seedOn(a)).toContain('marker-one')
 })
 
 test('an option is stored only if the machine could boot with it, and one that is not stored is named', OPTIONS, async () => {

@@ -19,7 +19,7 @@ export interface InlineOptions {
   readonly ports: readonly string[]
   readonly allow: readonly string[]
   readonly firmware: 'bios' | 'uefi'
-  /** How often cloud-init's data was given. The data itself is only on its drive, which a machine with 0 lacks. */
+  /** How often cloud-init's data was given. The data itself is only on its drive, which only a machine of 3.3.0 with 0 lacks. */
   readonly seeds: number
   /** The first digits of the SHA-256 of the image that it was made from. */
   readonly from?: string | undefined

@@ -189,6 +189,20 @@ describe('a guest that calls out', () => {
     expect(given).toEqual(['192.0.2.1', '192.0.2.2'])
   })
 
+  test('reaches an allowed name to which it has appended its search domain', async () => {
+    const named = new AllowedCalls(['mirror:80', 'both:80', 'both.internal:80'])
+    const hostOf = (name: string): string | undefined => named.hostOf({ address: named.resolve(name) ?? 0, port: 80 })
+    expect(['mirror.internal', 'both.internal', 'other.internal'].map(hostOf)).toEqual(['mirror', 'both.internal', undefined])
+
+    const lookup = vi.spyOn(dns, 'lookup').mockRejectedValue(new Error('not found'))
+    syncBuiltinESMExports()
+    onTestFinished(() => (lookup.mockRestore(), syncBuiltinESMExports()))
+    const calls = new AllowedCalls(['*:1', '*.internal:2'])
+    const address = calls.resolve('mirror.internal') ?? 0
+    for (const port of [1, 2]) await once(calls.dial({ address, port, guestPort: 1 }) ?? expect.fail(), 'error')
+    expect(lookup.mock.calls.map(([name]) => name)).toEqual(['mirror.internal', 'mirror', 'mirror.internal'])
+  })
+
   test('keeps the addresses of its names through a move, where the target allows them too', async () => {
     const lab = new SwitchLab(['a', 'b'])
     const source = await lab.run('a', 'db', lab.plug('a', 'db', ['*.example:443']))

@@ -4,6 +4,7 @@ import { createServer } from 'node:net'
 import type { ArchiveRestoreOptions } from '@dwcp/interface'
 import * as v from 'valibot'
 import { BUILT_IN_BYTES } from '../definition.js'
+import { ENTRY_BYTES, SECTOR_BYTES } from '../disks/fat-volume.js'
 import { serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
 import { isImageName } from '../image-definition.js'
@@ -14,8 +15,6 @@ import { withOwnPorts } from '../own-ports.js'
 
 /** How many ports above its original's a clone tries. */
 const MAX_TRIES = 1000
-const SECTOR_BYTES = 512
-const ENTRY_BYTES = 32
 const MetaData = v.pipe(v.string(), v.parseJson(), v.looseObject({ 'instance-id': v.string() }))
 
 /** The name of a definition that differs from this one only in its ports. @throws `ERR_MACHINE_DEFINITION`, `ERR_MACHINE_HOST` */

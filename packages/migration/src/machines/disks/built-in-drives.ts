@@ -1,13 +1,15 @@
 // The drives that a definition asks for by a key. Each is made once, and is a disk of the machine from then on, so it moves as the others do.
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import { BUILT_IN_BYTES, type DriveRole, type MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
+import { addressText, DOMAIN, GUEST_MAC, NAME_SERVER } from '../network/addresses.js'
+import { fatVolume } from './fat-volume.js'
 
 interface Seed {
   readonly hostname: string
@@ -32,12 +34,22 @@ const OVMF = [
 ]
 /** Both files of a seed fit on its file system of 1,440 KiB. */
 const MAX_SEED_FILE_BYTES = 512 << 10
+/**
+ * The network of a guest on a node's cable, unless its user gives another. Cloud-init would choose DHCP by itself, but Debian's
+ * systemd-networkd ignores the search domain of a lease. The card keeps the name that the guest gives it.
+ */
+export const DEFAULT_NETWORK_CONFIG: string = JSON.stringify({
+  version: 2,
+  ethernets: {
+    eth0: { match: { macaddress: GUEST_MAC }, dhcp4: true, nameservers: { addresses: [addressText(NAME_SERVER)], search: [DOMAIN] } },
+  },
+})
 
 /** Writes the first content of a built-in drive into a qcow2 image of zeros. */
 export async function fillBuiltInDrive(role: DriveRole, image: string, definition: MachineDefinition): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-drive-'))
   try {
-    const source = role === 'firmware' ? await prepareFirmware(folder, definition) : await prepareSeed(folder, await readSeed(definition))
+    const source = role === 'firmware' ? await prepareFirmware(folder, definition) : await prepareSeed(folder, definition)
     await runTool('qemu-img', ['convert', '-n', '-t', 'writeback', '-O', 'qcow2', `json:${JSON.stringify(source)}`, image])
   } finally {
     await rm(folder, { recursive: true })
@@ -68,40 +80,28 @@ export async function prepareFirmware(
   )
 }
 
-async function readSeed({ cloudInit = {}, file, name }: MachineDefinition): Promise<Seed> {
+async function prepareSeed(folder: string, { cloudInit = {}, file, name, ports }: MachineDefinition): Promise<object> {
   const { hostname = name.replaceAll('_', '-'), networkConfig, userData } = cloudInit
   const read = (path: string): Promise<Uint8Array> =>
     readFileLimited(path, { maxBytes: MAX_SEED_FILE_BYTES }).catch((error: unknown) => {
       throw machineError('ERR_MACHINE_DEFINITION', `${file} names ${path} for cloud-init, which cannot be read: ${messageOf(error)}`, error)
     })
-  return {
+  const seed = {
     hostname,
     userData: userData === undefined ? '' : await read(userData),
-    networkConfig: networkConfig && (await read(networkConfig)),
+    networkConfig: networkConfig === undefined ? ports && DEFAULT_NETWORK_CONFIG : await read(networkConfig),
   }
+  const filename = join(folder, 'seed')
+  await writeFile(filename, makeSeed(seed, BUILT_IN_BYTES['cloud-init']))
+  return { driver: 'raw', file: { driver: 'file', filename } }
 }
 
-/** The bytes of a drive for cloud-init, with a new identity. */
-export async function makeSeed(seed: Seed): Promise<Buffer> {
-  const folder = await mkdtemp(join(tmpdir(), 'dwcp-drive-'))
-  try {
-    const files = join(folder, 'files')
-    const raw = join(folder, 'raw')
-    await mkdir(files)
-    await runTool('qemu-img', ['convert', '-O', 'raw', `json:${JSON.stringify(await prepareSeed(files, seed))}`, raw])
-    return await readFileLimited(raw, { maxBytes: BUILT_IN_BYTES['cloud-init'] })
-  } finally {
-    await rm(folder, { recursive: true })
+/** The file system that cloud-init's source NoCloud looks for, with a new identity. */
+export function makeSeed({ digest, hostname, networkConfig, userData }: Seed, sizeBytes: number): Buffer {
+  const files = {
+    'meta-data': Buffer.from(JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, 'dwcp-data': digest })),
+    'user-data': Buffer.from(userData),
+    ...(networkConfig !== undefined && { 'network-config': Buffer.from(networkConfig) }),
   }
-}
-
-/** QEMU makes the FAT file system that cloud-init's source NoCloud looks for. */
-async function prepareSeed(folder: string, { digest, hostname, networkConfig, userData }: Seed): Promise<object> {
-  await writeFile(
-    join(folder, 'meta-data'),
-    JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, 'dwcp-data': digest }),
-  )
-  await writeFile(join(folder, 'user-data'), userData)
-  if (networkConfig !== undefined) await writeFile(join(folder, 'network-config'), networkConfig)
-  return { driver: 'raw', file: { driver: 'vvfat', dir: folder, floppy: true, 'fat-type': 12, label: 'CIDATA' } }
+  return fatVolume('CIDATA', files, sizeBytes)
 }

@@ -76,7 +76,8 @@ export class InlineStart implements AsyncDisposable {
   async prepare(): Promise<void> {
     const { id, image } = this.#spec
     const files = this.#files
-    const { cloudInit, disk, disks: named = [] } = this.#change
+    const { disk, disks: named = [] } = this.#change
+    let { cloudInit } = this.#change
     let { disks, seeds } = this.#options
     this.#before = { record: await files.readRecord().catch(() => undefined), disks: files.presentDisks() }
     if (existsSync(files.disk(0, { name: ROOT }))) {
@@ -95,6 +96,8 @@ export class InlineStart implements AsyncDisposable {
           `the disk of ${id} is to have ${root?.size}, and its image has ${sizeText(leastBytes)}`,
         )
       if (isTooSmall) disks = [{ name: ROOT, size: `${Math.ceil(leastBytes / 1024)}KiB` }, ...others]
+      // A cloud image sets up its network only if cloud-init finds a drive.
+      if (seeds === 0) cloudInit ??= {}
     }
     if (cloudInit !== undefined || (seeds > 0 && !hasSeed(files))) {
       const data = await readSeedData(this.#site, id, cloudInit)

@@ -7,7 +7,7 @@ import { gunzip, gzip } from 'node:zlib'
 import * as v from 'valibot'
 import { readDisk, writeDisk } from '../containers/disk-access.js'
 import { BUILT_IN_BYTES } from '../definition.js'
-import { makeSeed } from '../disks/built-in-drives.js'
+import { DEFAULT_NETWORK_CONFIG, makeSeed } from '../disks/built-in-drives.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -22,7 +22,7 @@ export interface SeedData {
 
 const SECRETS = { userData: 'CLOUD_INIT_USER_DATA', networkConfig: 'CLOUD_INIT_NETWORK_CONFIG' } as const
 /**
- * Data that waits for the next start lies in the last part of the drive, which its file system leaves empty. So it travels with the
+ * Data that waits for the next start lies in the last part of the drive, behind its file system. So it travels with the
  * machine, and the guest does not find it. The checksum of gzip tells a write that was cut.
  */
 const WAITING_BYTES = 512 << 10
@@ -58,8 +58,9 @@ export async function holdsSeed(files: MachineFiles, data: SeedData): Promise<bo
 
 /** @param keepsWaiting - Leaves the data that waits in place, so that a start which is cut finds it again. */
 export async function writeSeed(files: MachineFiles, qemu: QemuProcess, id: string, data: SeedData, keepsWaiting = false): Promise<void> {
-  const drive = await makeSeed({ ...data, hostname: hostnameOf(id), digest: digestOf(data) })
-  await writeDisk({ files, qemu, index: 'cloud-init' }, 0, keepsWaiting ? drive.subarray(0, WAITING_AT) : drive)
+  const { networkConfig = DEFAULT_NETWORK_CONFIG, userData } = data
+  const volume = makeSeed({ userData, networkConfig, hostname: hostnameOf(id), digest: digestOf(data) }, WAITING_AT)
+  await writeDisk({ files, qemu, index: 'cloud-init' }, 0, keepsWaiting ? volume : Buffer.concat([volume], BUILT_IN_BYTES['cloud-init']))
 }
 
 export async function readWaitingSeed(files: MachineFiles): Promise<SeedData | undefined> {

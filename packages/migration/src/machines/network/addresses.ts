@@ -32,6 +32,8 @@ export const isIn = ({ count, first }: Range, address: number): boolean => addre
 export const GUEST: number = addressOf('10.0.2.15')
 export const GATEWAY: number = addressOf('10.0.2.2')
 export const NAME_SERVER: number = addressOf('10.0.2.3')
+/** The domain of the machines' names, which guests append to a name without a dot. */
+export const DOMAIN = 'internal'
 /** The socket in a machine's directory on which its QEMU waits for the node. */
 export const CABLE_SOCKET = 'net.sock'
 export const GUEST_MAC = '52:54:00:12:34:56'
@@ -53,6 +55,9 @@ export const isForbidden = (address: number): boolean => FORBIDDEN.some((range) 
 export function addressIn({ count, first }: Range, name: string): number {
   return first + ((Buffer.from(name).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5) >>> 0) % count)
 }
+
+/** A name without the {@link DOMAIN}. */
+export const withoutDomain = (name: string): string => (name.endsWith(`.${DOMAIN}`) ? name.slice(0, -DOMAIN.length - 1) : name)
 
 /** The host name of a guest, by the name of its workload. */
 export const hostnameOf = (id: string): string => id.replaceAll(/[^A-Za-z0-9-]/g, '-').slice(0, 63)

@@ -13,6 +13,7 @@ import {
   NAME_SERVER,
   NAMES,
   parseAllowed,
+  withoutDomain,
 } from './addresses.js'
 import type { Flow } from './packets.js'
 
@@ -43,8 +44,10 @@ export class AllowedCalls {
   }
 
   /** The address that stands for a name. It is undefined unless the name is allowed. */
-  resolve(name: string): number | undefined {
-    if (!this.#rules.some((rule) => allowsName(rule, name))) return undefined
+  resolve(asked: string): number | undefined {
+    // A guest asks for "mirror" as "mirror.internal".
+    const name = [asked, withoutDomain(asked)].find((one) => this.#rules.some((rule) => allowsName(rule, one)))
+    if (name === undefined) return undefined
     const address = this.#freeAddress(name)
     this.#remember(address, name)
     return address
@@ -68,7 +71,11 @@ export class AllowedCalls {
   dial(flow: Flow): Socket | undefined {
     const host = this.hostOf(flow)
     if (host === undefined || this.#waitingLookups >= MAX_LOOKUPS) return undefined
-    const eachAddress = { lookup: this.#lookUp, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_MS }
+    // Where both are allowed, as by "*", only the look-up tells whether the guest has appended its search domain.
+    const short = withoutDomain(host)
+    const hasBoth = short !== host && this.#rules.some((rule) => (rule.port ?? flow.port) === flow.port && allowsName(rule, short))
+    const lookUp: LookupFunction = (name, _options, done) => this.#lookUp(name, hasBoth ? short : undefined, done)
+    const eachAddress = { lookup: lookUp, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_MS }
     return connect({ host, port: flow.port, ...eachAddress, allowHalfOpen: true, noDelay: true })
   }
 
@@ -82,10 +89,12 @@ export class AllowedCalls {
     return isAllowed && port > 0 ? (name ?? addressText(address)) : undefined
   }
 
-  readonly #lookUp: LookupFunction = (name, _options, done) => {
+  #lookUp(name: string, otherwise: string | undefined, done: Parameters<LookupFunction>[2]): void {
     this.#waitingLookups++
     const answer = async (): Promise<void> => {
-      const found = await lookUpPermitted(name).catch((cause: unknown) => new Error(`${name} cannot be reached`, { cause }))
+      const found = await lookUpPermitted(name)
+        .catch((error: unknown) => (otherwise === undefined ? Promise.reject(error) : lookUpPermitted(otherwise)))
+        .catch((cause: unknown) => new Error(`${name} cannot be reached`, { cause }))
       this.#waitingLookups--
       if (Array.isArray(found)) done(null, found)
       else done(found, '')

@@ -1,5 +1,5 @@
 // What a node answers by itself on a guest's cable: ARP (RFC 826), DHCP (RFC 2131) and DNS (RFC 1035).
-import { GATEWAY, GUEST, MTU_BYTES, NAME_SERVER } from './addresses.js'
+import { DOMAIN, GATEWAY, GUEST, MTU_BYTES, NAME_SERVER } from './addresses.js'
 import { frameOf, NODE_HARDWARE, PAYLOAD, type Packet, typeOf, UDP, udpFrame } from './packets.js'
 
 const ARP = 0x0806
@@ -60,13 +60,15 @@ function answerDhcp(asked: Buffer): Buffer | undefined {
   const answer = Buffer.concat([asked.subarray(0, DHCP_OPTIONS)], DHCP_OPTIONS + 64).fill(0, 44, DHCP_OPTIONS - 4)
   answer.writeUInt8(2, 0)
   answer.writeUInt32BE(reply === DHCP.nak ? 0 : GUEST, 16)
-  // The mask, the router, the name server, a lease without end, and the MTU.
+  // The mask, the router, the name server, a lease without end, the MTU, and the domain as the guest's own and as its search list.
   const lease = [
     [1, 4, 255, 255, 255, 0],
     [3, 4, ...bytesOf(GATEWAY)],
     [6, 4, ...bytesOf(NAME_SERVER)],
     [51, 4, ...bytesOf(BROADCAST)],
     [26, 2, ...bytesOf(MTU_BYTES).slice(2)],
+    [15, DOMAIN.length, ...Buffer.from(DOMAIN)],
+    [119, DOMAIN.length + 2, DOMAIN.length, ...Buffer.from(DOMAIN), 0],
   ]
   answer.set([53, 1, reply, 54, 4, ...bytesOf(GATEWAY), ...(reply === DHCP.nak ? [] : lease.flat()), 255], DHCP_OPTIONS)
   return answer

@@ -1,5 +1,5 @@
 import type { GuestPorts, NodeId, WorkloadId } from '@dwcp/interface'
-import { addressIn, DOORS, GUEST, isIn, MACHINES } from './addresses.js'
+import { addressIn, DOORS, GUEST, isIn, MACHINES, withoutDomain } from './addresses.js'
 import { AllowedCalls } from './allowed-calls.js'
 import type { Cable } from './cable.js'
 import type { Door } from './door.js'
@@ -81,7 +81,7 @@ export class LocalGuest {
   sort(frames: readonly Buffer[], around: Surroundings): SortedFrames {
     const sorted: SortedFrames = { answers: [], toNodes: new Map(), toMachines: new Map() }
     const resolve = (name: string): number | undefined => {
-      const machine = around.machineNamed(name.replace(/\.internal$/, ''))
+      const machine = around.machineNamed(withoutDomain(name))
       return machine === undefined ? this.calls.resolve(name) : addressIn(MACHINES, machine)
     }
     for (const frame of frames) {

@@ -42,7 +42,7 @@ describe.runIf((await inspectHost()).problem === undefined)('a disk image', () =
     }
   })
 
-  test.for(['pzstd -p 2', 'zstd --long=28', 'xz -T 2', 'xz --format=lzma', 'bzip2', 'lz4', 'lz4 -l', 'lzop', 'lzip'])(
+  test.for(['pzstd -p 2', 'zstd --long=28', 'xz -T 2', 'xz --format=lzma', 'bzip2', 'lz4', 'lz4 -l'])(
     'from %s has its bytes',
     async (command, { skip }) => {
       const [program = '', ...words] = command.split(' ')
@@ -53,6 +53,16 @@ describe.runIf((await inspectHost()).problem === undefined)('a disk image', () =
       expect(readFileSync(filename).equals(input)).toBe(true)
     },
   )
+
+  // Few hosts have these programs. Each sample is their output for 512 bytes of 7.
+  test.for([
+    ['lzop', 'iUxaTwANChoKEEAgoAlAAQUDAAANAAAAAGs8F9oAAAAAACq8AwgAAAIAAAAAHgnSDgECBwcHBwcgAMwQAAwHBwcHBwcHBwcHBwcHBwcRAAAAAAAA'],
+    ['lzip', 'TFpJUAEMAAPv+7624Lv///3PAADtb0QkAAIAAAAAAAAoAAAAAAAAAA=='],
+  ])('from %s is read, or refused for lack of that program', async ([program = '', sample = '']) => {
+    const received = receive(edit(create('sample', 'raw'), () => Buffer.from(sample, 'base64')))
+    if (spawnSync(program, ['--version']).error) await expect(received).rejects.toThrow(`compressed with ${program}, and this node lacks`)
+    else expect(readFileSync((await received).filename)).toEqual(Buffer.alloc(512, 7))
+  })
 
   test('with lazy_refcounts is taken after a crash, unless its end is missing', async () => {
     const path = create('lazy', 'qcow2', '-o', 'lazy_refcounts=on')
@@ -68,6 +78,12 @@ describe.runIf((await inspectHost()).problem === undefined)('a disk image', () =
 
   test.each<[string, () => string]>([
     ['a zip file', () => edit(create('zip', 'raw'), (bytes) => bytes.fill('PK\x03\x04', 0, 4))],
+    ['a part of a zip file', () => edit(create('z01', 'raw'), (bytes) => bytes.fill('PK\x07\x08', 0, 4))],
+    ['the end of a zip file', () => edit(create('last', 'raw'), (bytes) => bytes.fill('PK\x05\x06', bytes.length - 22, bytes.length - 18))],
+    [
+      'a tar file',
+      () => edit(create('v7', 'raw'), () => execFileSync('tar', ['--format=v7', '-cf', '-', 'v7'], { cwd: folder, maxBuffer: 8 << 20 })),
+    ],
     ['a web page', () => edit(create('page', 'raw'), () => Buffer.from('<!DOCTYPE html>'.padEnd(900)))],
     ['compressed twice', () => edit(create('twice', 'raw'), (bytes) => gzipSync(gzipSync(bytes)))],
     ['with gunzip first', () => edit(create('signed', 'raw'), (bytes) => Buffer.concat([gzipSync(bytes), Buffer.from('# signature')]))],

@@ -1,6 +1,6 @@
 // A disk image comes from a caller, and QEMU would read any file of the host that its header names. So the header is read here first, and
 // QEMU is told the format and never guesses it.
-import { open } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import { badImage } from '../containers/archive.js'
 import { compressionIn } from '../containers/compression.js'
 
@@ -13,9 +13,14 @@ const QCOW = { version: 4, backingOffset: 8, encryption: 32, incompatible: 72, h
 const VMDK = { capacity: 12, descriptorSector: 28, descriptorBytes: 20 * SECTOR_BYTES } as const
 const VHD = { type: 60, dynamic: 3 } as const
 const VDI = { signature: 64, type: 76, lastPlainType: 2 } as const
+const TAR = { checksum: 148, checksumEnd: 156 } as const
+/** The record with which a zip file ends, before its comment. */
+const ZIP_END = { bytes: 22, commentBytes: 20 } as const
 /** The files that hold a disk, and would be garbage as a raw one. */
 const CONTAINERS: Readonly<Record<string, string>> = {
   'PK\x03\x04': 'a zip file',
+  'PK\x07\x08': 'a part of a zip file',
+  PK00PK: 'a zip file',
   '7z\xbc\xaf\x27\x1c': 'a 7z file',
   'Rar!\x1a\x07': 'a rar file',
   '\x1f\x9d': 'a file of compress',
@@ -40,13 +45,31 @@ export async function formatOfImage(path: string): Promise<string> {
   const [text = ''] = head.toString('latin1', 0, VMDK.descriptorBytes).split('\0')
   if (/^\s*(# Disk DescriptorFile|createType\s*=)/m.test(text)) return namesAnother('an extent')
   if (['QED\0', 'COWD', 'WithoutFreeSpace', 'WithouFreSpacExt', 'Bochs Virtual HD'].some((magic) => has(magic))) throw unknownFormat()
-  if (has('ustar', 257)) throw badImage('it is a tar file: unpack the disk in it, or give a container image with --image')
+  if (has('ustar', 257) || isTarHeader(head))
+    throw badImage('it is a tar file: unpack the disk in it, or give a container image with --image')
   const container = Object.entries(CONTAINERS).find(([magic]) => has(magic))?.[1]
   if (container !== undefined) throw badImage(`it is ${container}: unpack the disk in it`)
+  if (!has('\x55\xaa', SECTOR_BYTES - 2) && (await endsAsZip(file))) throw badImage('it is the end of a zip file: unpack the disk in it')
   if (compressionIn(head.toString('hex', 0, SECTOR_BYTES)) !== undefined) throw badImage('it is compressed twice: unpack it once')
   if (bytesRead < SECTOR_BYTES) throw badImage(`it has only ${bytesRead} bytes`)
   if (/^\s*<(!doctype|html|\?xml)/i.test(text)) throw badImage('it is a web page or an XML file: see whether its download has failed')
   return 'raw'
+}
+
+/** The oldest format of tar has no magic number, so only the checksum of its header tells it. */
+function isTarHeader(head: Buffer): boolean {
+  const stored = /^ *([0-7]+)[ \0]/.exec(head.toString('latin1', TAR.checksum, TAR.checksumEnd))?.[1]
+  const header = Buffer.from(head.subarray(0, SECTOR_BYTES)).fill(' ', TAR.checksum, TAR.checksumEnd)
+  return Number.parseInt(stored ?? '', 8) === header.reduce((sum, byte) => sum + byte, 0)
+}
+
+/** The last part of a split zip file may begin with any bytes. */
+async function endsAsZip(file: FileHandle): Promise<boolean> {
+  const { size } = await file.stat()
+  const tail = Buffer.alloc(Math.min(size, ZIP_END.bytes + 0xffff))
+  await file.read(tail, 0, tail.length, size - tail.length)
+  const at = tail.lastIndexOf('PK\x05\x06', -ZIP_END.bytes, 'latin1')
+  return at >= 0 && at + ZIP_END.bytes <= tail.length && at + ZIP_END.bytes + tail.readUInt16LE(at + ZIP_END.commentBytes) === tail.length
 }
 
 function checkQcow(head: Buffer): string {

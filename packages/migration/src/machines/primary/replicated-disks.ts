@@ -41,6 +41,8 @@ const MARK_TICKS = 20
 const LAST_WRITES_MS = 2_000
 /** How long a move, or a comparison that was ordered, waits for a keeper that is catching up. */
 const CATCH_UP_MS = 5_000
+/** How long a keeper may refuse a change in the lineage before it is made to catch up. */
+const TELL_MS = 30_000
 
 /** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all keepers have them. */
 export class ReplicatedDisks implements PrimaryReplica {
@@ -257,6 +259,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   async tell(question: object, signal: AbortSignal): Promise<void> {
     const tellOne = async ([name, { ending, token }]: [string, Link]): Promise<void> => {
       using over = new LinkedAbort(signal, ending.signal)
+      using _limit = systemClock.after(TELL_MS, () => ending.abort(this.#error('it does not take a change')))
       // A keeper refuses it until it has read the head of its catch-up, as just after a move.
       while (!ending.signal.aborted && !(await this.#ask(name, { ...question, token }, over.signal).then(Boolean, () => false)))
         await sleep(systemClock, TICK_MS, signal)

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { sleep } from '@dwcp/base'
+import { sleep, withoutUndefined } from '@dwcp/base'
 import type { Durability, DurabilitySite, HostedWorkload, ReplicaStore, StoredWorkload, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { createRequestClient } from '../../engine/request-client.js'
@@ -28,7 +28,8 @@ const ANSWER_TIMEOUT_MS = 50_000
 /** A question may overtake the head of its catch-up, and waits so many times for it. */
 const HEAD_POLLS = 1_000
 const POLL_MS = 10
-const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()), next: v.optional(v.string()) })
+/** An owner of 3.3.0 sends null when a change is taken back. */
+const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()), next: v.nullish(v.string()) })
 
 /** How machines are durable. It also is the driver's `keeping`. */
 export function machineDurability(site: MoveSite, run: Run): Durability & Keeping {
@@ -64,7 +65,8 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     maxRemembered: 64,
     async answer(_from, question) {
       const { next, step, token, workload } = v.parse(Question, question)
-      if (step === 'next') return (copies.get(workload) ?? new MachineCopy(site, workload)).noteNext(token, next).then(() => ({}))
+      if (step === 'next')
+        return (copies.get(workload) ?? new MachineCopy(site, workload)).noteNext(token, next ?? undefined).then(() => ({}))
       if (step !== undefined) {
         const asked = v.parse(CheckQuestionSchema, question)
         const copy = copies.get(workload) ?? new MachineCopy(site, workload)
@@ -83,7 +85,7 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     // The keepers of a machine that has arrived are chosen by its settings while this is under way.
     if (replica.hasArrived) copy.record ??= { id, settings: replica.settings }
     await replica.begin(epoch, (node, question, signal) =>
-      requests.request(node, { ...question, workload: id }, { timeoutMs: ANSWER_TIMEOUT_MS, signal }),
+      requests.request(node, withoutUndefined({ ...question, workload: id }), { timeoutMs: ANSWER_TIMEOUT_MS, signal }),
     )
     // Disks with neither a mark nor a record would pass for the machine's newest after a crash, although a keeper has gone on.
     if (replica.hasArrived) await site.filesOf(id).removeMark()

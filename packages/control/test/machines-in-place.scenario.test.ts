@@ -38,7 +38,7 @@ async function backedUp(members: Members, hosts: readonly [Host, ...Host[]], mor
     (await host.node.operations.call('backup.restore-in-place', { from, ...args })) as InPlaceReport
 }
 
-test('a restore that fails leaves a machine its disks, and repeating it starts the machine from the restored ones', OPTIONS, async () => {
+test('a restore that fails leaves a machine running, and repeating it starts the machine from the restored ones', OPTIONS, async () => {
   const members = new Members('a')
   const a = await startHost(members, 'a')
   const restore = await backedUp(members, [a])
@@ -48,10 +48,12 @@ test('a restore that fails leaves a machine its disks, and repeating it starts t
   ])
   expect(isOn(a)).toBe(true)
 
+  const machine = a.node.workload(NAME, 'qemu')
   a.define()
   await expect(restore()).rejects.toThrow(/does not list the disk.*Repeat the command/)
-  await reaches(a, /^stopped/)
-  expect(a.read(NAME, DISK)[0]).toBe(2)
+  a.define({ disks: [{ size: '1MiB', from: 'data.raw' }], cpu: 'none-such' })
+  await expect(restore()).rejects.toThrow(/might not boot.*none-such/)
+  expect([a.node.workload(NAME, 'qemu') === machine, a.read(NAME, DISK)[0]]).toEqual([true, 2])
 
   a.define({ disks: [{ size: '1MiB', from: 'data.raw' }] })
   expect((await restore()).note).toBeUndefined()

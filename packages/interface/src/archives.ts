@@ -50,6 +50,8 @@ export interface ArchiveRestoreOptions {
      * whole, and must turn that off.
      */
     readonly takeOver?: () => Promise<void>
+    /** As `takeOver`, for disks that get an identity of their own. The workload may run on any node. */
+    readonly turnOff?: (() => Promise<void>) | undefined
     /** Is asked before the disks are written and before `takeOver`, if the workload runs. It throws if the node would not boot it again. */
     readonly requireRoom?: (memoryBytes: number) => void
   }
@@ -80,6 +82,8 @@ export interface Snapshot {
 export interface SnapshotOrder extends Pick<Snapshot, 'name' | 'description' | 'identity'> {
   /** The name of the snapshot to build on. */
   readonly parent?: string | undefined
+  /** How many snapshots of the workload this node may have with the new one. @defaultValue any number */
+  readonly most?: number | undefined
   /** Gets the workload's archive, with only the changes since that state if its node still knows them, and resolves as `keep` does. */
   readonly read: <T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>) => Promise<T>
   readonly signal: AbortSignal

@@ -1,5 +1,5 @@
-// Restores a declared machine under its own name. It is stopped, so that the loop leaves it alone. Then this node gets the restored disks
-// in one durable step, and only after that are the former ones deleted on other nodes.
+// Restores a declared machine under its own name. It runs until the restored disks are whole, and is then stopped, so that the loop leaves
+// it alone. This node gets them in one durable step, and only after that are the former ones deleted on other nodes.
 import { messageOf } from '@dwcp/base'
 import { decodeEnding, isDwcpError } from '@dwcp/interface'
 import type { Parts } from '../loop/parts.js'
@@ -34,23 +34,33 @@ export async function machineStep(
   const archives = await archivesOf(backup, part)
   let isToRun = false
 
+  const findGrant = async () => (await store.use(signal, () => node.ownership.grants())).find((one) => one.workload === workload)
+  const findHome = async () => (await holders()).find(({ isNewest }) => isNewest)
+
   async function replace(): Promise<void> {
-    const grant = (await store.use(signal, () => node.ownership.grants())).find((one) => one.workload === workload)
-    const home = (await holders()).find(({ isNewest }) => isNewest)
+    const grant = await findGrant()
+    let home = await findHome()
     const isOn = grant !== undefined && grant.ended === undefined && home?.isOff !== true
     const stoppedRun = await store.use(signal, (kv, options) => kv.get(key, options))
     const wasStopped =
       home?.isStopped ?? (isDeclared ? decodeEnding(grant?.ended ?? '').cause === 'stopped' : part.isOff === true && !spec.stopped)
     isToRun = isOn || !wasStopped || (stoppedRun !== undefined && new TextDecoder().decode(stoppedRun.value) === `${grant?.epoch}`)
-    if (isToRun) await store.use(signal, (kv, options) => kv.put(key, `${grant?.epoch}`, options))
-    // A clean shutdown would only serve disks that are about to be replaced.
-    if (isOn || home !== undefined) await call('stop', { workload, timeoutMs: 0 })
-    for (const text of await machines.restore(workload, archives, signal, { isStopped: !isToRun })) note(text)
+    const turnOff = async (): Promise<void> => {
+      // It may have moved while the disks were written.
+      const { epoch } = (await findGrant()) ?? {}
+      home = await findHome()
+      if (isToRun) await store.use(signal, (kv, options) => kv.put(key, `${epoch}`, options))
+      // A clean shutdown would only serve disks that are about to be replaced.
+      if (isOn || home !== undefined) await call('stop', { workload, timeoutMs: 0 })
+    }
+    if (!isOn) await turnOff()
+    for (const text of await machines.restore(workload, archives, signal, { isStopped: !isToRun, ...(isOn && { turnOff }) })) note(text)
     for (const { node: on } of await holders()) if (on !== node.id) await call('delete-disks', { workload, on })
     if (home === undefined || home.node === node.id) return
-    await node.fleet.migrate(workload, home.node, { signal }).catch((error: unknown) => {
+    const to = home.node
+    await node.fleet.migrate(workload, to, { signal }).catch((error: unknown) => {
       signal.throwIfAborted()
-      note(`the machine ${workload} is restored on ${node.id}, and could not go back to ${home.node}: ${messageOf(error)}`)
+      note(`the machine ${workload} is restored on ${node.id}, and could not go back to ${to}: ${messageOf(error)}`)
     })
   }
 

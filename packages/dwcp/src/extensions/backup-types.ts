@@ -57,6 +57,7 @@ export interface MachineBackups {
   /**
    * Makes a machine that is off on this node.
    * @param inPlace - Lets it replace the disks that the machine has. After a failure or a crash, either those or the restored ones count.
+   * With `turnOff`, the machine may run until the restored ones are whole, and that function must then stop it.
    * @param original - The name that it had. If another machine still has that, it becomes a clone, with ports and an identity of its own.
    * @returns sentences about what its user has to know
    * @throws `ERR_CORE_DISKS`
@@ -65,7 +66,7 @@ export interface MachineBackups {
     workload: WorkloadId,
     archives: ArchiveChain,
     signal: AbortSignal,
-    inPlace?: { readonly isStopped: boolean },
+    inPlace?: { readonly isStopped: boolean; readonly turnOff?: () => Promise<void> },
     original?: WorkloadId,
   ): Promise<readonly string[]>
   /** The name of the definition of a machine that is off, and the options of `run` that it last had. */

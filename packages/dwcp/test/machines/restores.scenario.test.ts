@@ -48,6 +48,12 @@ test('a restore after which the machine could not boot is refused while it runs'
   await expect(snapshot(a, 'restore').finally(() => rival.close())).rejects.toThrow(`the port ${port} cannot be used`)
   await a.define({ disks: [DISK], memory: '131080KiB' })
   await expect(snapshot(a, 'restore')).rejects.toThrow('64 of the 128 MiB')
+  await a.define({ disks: [DISK], args: ['-device', 'none-such'] })
+  await expect(snapshot(a, 'restore')).rejects.toThrow('have changed since its start')
+  await a.define({ disks: [DISK], cpu: 'none-such' })
+  await expect(snapshot(a, 'restore')).rejects.toThrow('none-such')
+  await a.define({ disks: [DISK, { ...DISK, from: 'gone.raw' }] })
+  await expect(snapshot(a, 'restore')).rejects.toThrow('gone.raw, which is missing')
   expect([await a.pid(), byteOf(a)]).toEqual([pid, 2])
 
   await a.define({ disks: [DISK], memory: '16392KiB', ports: [`${port}:22`] })

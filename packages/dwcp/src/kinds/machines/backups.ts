@@ -50,9 +50,10 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
         throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: choose another name with --as, or delete them first`)
       // The list is cut off when it gets long, so the disks that exist come first.
       const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
-      const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })
+      const { turnOff, ...wanted } = inPlace ?? {}
+      const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...wanted })
       const clone = original !== workload && disks.heardOf(original).all.length > 0 ? { others: disks.newest() } : undefined
-      const notes = await store.restore(workload, archives, { replaces, signal, clone, ...(inPlace && { inPlace: { noteFor } }) })
+      const notes = await store.restore(workload, archives, { replaces, signal, clone, ...(inPlace && { inPlace: { noteFor, turnOff } }) })
       await disks.local.read(workload)
       return notes
     },

@@ -12,7 +12,7 @@ import { type MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
 import { type Lineage, nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
-import { asDurable, asFlat } from '../durable-definition.js'
+import { asFlat } from '../durable-definition.js'
 import { machineError } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
 import { runTool } from '../host.js'
@@ -21,6 +21,7 @@ import type { MachineSite } from '../machine-site.js'
 import { withSizes } from '../recorded-settings.js'
 import { copyPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader } from './archive-format.js'
+import { requireBootAfterRestore } from './boot-check.js'
 import { nameOfClone, renewSeed } from './clone-identity.js'
 import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { within } from './named-files.js'
@@ -52,9 +53,9 @@ export async function restoreMachine(
   const { clone, inPlace, replaces } = options
   const own = site.filesOf(id)
   const files = inPlace ? stageOf(own) : own
-  const takeOver = inPlace?.takeOver
+  const turnOff = inPlace?.takeOver ?? inPlace?.turnOff
   using _stage = inPlace && claimStage(files, id)
-  using _claim = takeOver ? undefined : await claim(site, id, inPlace ? BUSY_MS : 0)
+  using _claim = turnOff ? undefined : await claim(site, id, inPlace ? BUSY_MS : 0)
   if (inPlace) await settleSwap(own)
   if (files.hasDisks && !(await files.readMark())?.isArriving)
     throw machineError('ERR_MACHINE_DISKS', `this node has disks of ${id}: delete them first (dwcp delete-disks ${id})`)
@@ -70,16 +71,8 @@ export async function restoreMachine(
   const definition = options.isTrial ? undefined : await definitionFor(archive.head, site, clone)
   if (clone && definition?.ports?.length) notes.push(`the ports of ${id} are ${definition.ports.join(', ')}`)
   const requireBoot = async (): Promise<void> => {
-    if (!takeOver || definition === undefined || !site.isInUse(id)) return
-    try {
-      const { durable } = (await own.readRecord()).definition
-      if (durable) asDurable(definition, durable)
-      inPlace?.requireRoom?.(definition.memory)
-      await site.network.requirePorts(id, definition)
-    } catch (error) {
-      const advice = 'Nothing has changed. Remove the cause, or stop the machine and restore it while it is off'
-      throw machineError('ERR_MACHINE_HOST', `${id} would not boot after the restore: ${messageOf(error)}. ${advice}`, error)
-    }
+    if (turnOff && definition)
+      await requireBootAfterRestore(site, id, { definition, disks: archive.head.disks, requireRoom: inPlace?.requireRoom })
   }
   await requireBoot()
   const partOf = ({ name }: ArchivedDisk): string => join(files.directory, `${name}.part`)
@@ -117,11 +110,11 @@ export async function restoreMachine(
     if (clone && definition?.disks.some(({ role }) => role === 'cloud-init'))
       await renewSeed(join(files.directory, 'cloud-init.qcow2'), id, options.signal)
     let present: Present | undefined
-    if (takeOver) {
+    if (turnOff) {
       await requireBoot()
-      await takeOver()
+      await turnOff()
       taken = await claim(site, id, BUSY_MS)
-      present = await presentOf(own, id)
+      if (inPlace?.takeOver) present = await presentOf(own, id)
     }
     const note = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
     const lineage = { id, ...nextGeneration(present?.lineage, replaces), ...withoutUndefined({ note }) }

@@ -9,6 +9,7 @@ import { machineError } from '../errors.js'
 import { qemuProgram, runTool } from '../host.js'
 import { type InlineOptions, inlineName } from '../inline-definition.js'
 import type { MachineSite } from '../machine-site.js'
+import type { Launch } from '../qemu-process.js'
 
 const QUIT = '{"execute":"qmp_capabilities"}{"execute":"quit"}'
 
@@ -30,11 +31,14 @@ export async function requireBoot(
       await using _removal = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) }
       await prepareFirmware(folder, { file: id })
     }
-    if (!isNew('cpu') && !isNew('cpus')) return
-    const { accelerator, definition, type } = await site.plan(inlineName(wanted))
-    const machine = ['-machine', type, '-accel', accelerator, '-cpu', definition.cpu, '-smp', `${definition.cpus}`, '-m', '16M']
-    await runTool(qemuProgram(), [...machine, '-S', '-nodefaults', '-no-user-config', '-display', 'none', '-qmp', 'stdio'], QUIT)
+    if (isNew('cpu') || isNew('cpus')) await requireProcessors(await site.plan(inlineName(wanted)))
   } catch (error) {
     throw machineError('ERR_MACHINE_HOST', `${id} could not boot with that change, so nothing is stored: ${messageOf(error)}`, error)
   }
+}
+
+/** Has a QEMU without devices try the processors of a definition. @throws `ERR_MACHINE_QEMU` */
+export async function requireProcessors({ accelerator, definition, type }: Launch): Promise<void> {
+  const machine = ['-machine', type, '-accel', accelerator, '-cpu', definition.cpu, '-smp', `${definition.cpus}`, '-m', '16M']
+  await runTool(qemuProgram(), [...machine, '-S', '-nodefaults', '-no-user-config', '-display', 'none', '-qmp', 'stdio'], QUIT)
 }

@@ -61,6 +61,7 @@ export async function attendImage(
     const started = await node.run(spec, options).catch((error: unknown) => {
       if (!signal.aborted) throw error
     })
+    if (started?.ignored !== undefined) logger.info({}, started.ignored)
     if (started?.isNew === false && started.owner !== node.id) logger.info({}, `${id} exists already, on ${started.owner}`)
     else if (started && durable && !hasKeeper())
       logger.warn({}, `${id} has no replica, so it outlives a crash but not the loss of this host`)

@@ -5,7 +5,7 @@ import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@
 import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
 import { kindOrDefault } from '../kinds/kind-names.js'
-import { isMachineSpec, runMachine } from '../kinds/machines/inline-machines.js'
+import { isMachineSpec, runMachine, withKeptImage } from '../kinds/machines/inline-machines.js'
 import { createProgramClient } from '../kinds/programs/calls/program-client.js'
 import type { ShardRouter } from '../kinds/programs/calls/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../kinds/programs/calls/shards.js'
@@ -124,7 +124,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       name: network.fleet,
       nodes: (only) => (only === undefined ? view.nodes() : view.named(only)),
       workloads: () => statuses.published(),
-      workloadsOfGone: () => view.workloadsOfGone().map(({ id, node }) => ({ id, node })),
+      workloadsOfGone: () => view.workloadsOfGone().map((one) => ({ id: one.id, node: one.node })),
       off: () => statuses.off(),
       snapshotHolders: () => view.snapshots().map(({ node, workload }) => ({ workload, node })),
       links: () => view.links(),
@@ -166,9 +166,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     async run(given, options = {}) {
       checkRunOptions(options)
       const what = asRunnable(given)
-      if (options.env) return runWithEnv(what, options, { env, run, view })
+      const start: typeof run = async (...order) => withKeptImage(await run(...order), what, options, view)
+      if (options.env) return runWithEnv(what, options, { env, run: start, view })
       const call: NodeOperations['call'] = (...args) => parts.operations.call(...args)
-      return isMachineSpec(what) ? runMachine({ self: id, rules: context.rules, view, run, call }, what, options) : run(what, options)
+      return isMachineSpec(what) ? runMachine({ self: id, rules: context.rules, view, run, call }, what, options) : start(what, options)
     },
     env,
     logs,
@@ -233,6 +234,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkDrainOptions(options)
       closing.throwIfAborted()
       const wasDraining = room.isDraining
+      if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = true
       setDraining(true)
       try {
         const all = { ...context, ...parts.runtime, ...parts.fleet }
@@ -240,8 +242,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
         const drain = (): Promise<DrainReport> => new Drain(all, options).run()
         return await (options.shutdownTimeoutMs === undefined ? drain() : new HostShutdown(all, options).run(drain))
       } catch (error) {
-        setDraining(wasDraining)
         if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = false
+        setDraining(wasDraining)
         throw error
       }
     },

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type { MachineOptions, RunOptions, StartedWorkload } from '../../src/index.ts'
+import { openTrio, whole } from './kept-sites.ts'
 import { stop } from './off-sites.ts'
 import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
@@ -14,13 +15,13 @@ const seed = (word: string): MachineOptions => ({ cloudInit: { userData: `marker
 const change = ({ node }: Site, changes: MachineOptions, options?: RunOptions): Promise<StartedWorkload> =>
   node.run({ machine: 'vm', ...changes }, options)
 
-async function running(options: MachineOptions = seed('one')): Promise<Site> {
-  const a = await openSite('a', { node: { capacity: { memoryBytes: 64 << 20 }, group: { members: ['a'] } } })
+async function running(given: MachineOptions = seed('one'), site?: Site, options?: RunOptions): Promise<Site> {
+  const a = site ?? (await openSite('a', { node: { capacity: { memoryBytes: 64 << 20 }, group: { members: ['a'] } } }))
   const diskImage = Buffer.alloc(4096)
   // A boot sector that halts.
   diskImage.write('faf4', 'hex')
   diskImage.write('55aa', 510, 'hex')
-  await a.node.run({ machine: 'vm', diskImage, memory: '16MiB', disk: '4MiB', ...options })
+  await a.node.run({ machine: 'vm', diskImage, memory: '16MiB', disk: '4MiB', ...given }, options)
   return a
 }
 
@@ -72,11 +73,34 @@ test('an option is stored only if the machine could boot with it, and one that i
   const grow = (disk: string): Promise<unknown> => a.node.operations.call('grow-disk', { workload: 'vm', disk, sizeBytes: 16 << 20 })
   await expect(grow('logs')).rejects.toThrow('none of that name')
   await grow('root')
-  expect(await change(a, { disk: '8MiB' }, { on: 'a', durable: false })).toEqual(
+  const { ignored, pending } = await change(a, { disk: '8MiB', disks: ['lgos:delete'] })
+  expect([ignored, pending]).toEqual([expect.stringMatching(/root of vm keeps its 16 MiB.*no disk lgos/), undefined])
+  expect(await change(a, { disk: '16MiB' }, { on: 'a', durable: false })).toEqual(
     expect.not.objectContaining({ ignored: expect.anything() }),
   )
   expect(await change(a, { cpus: 2 }, { durable: true, on: 'b' })).toMatchObject({
     pending: 'at its next start it gets cpus 2',
     ignored: expect.stringMatching(/keeps its present "durable".*stays on a/),
   })
+})
+
+test('a start of a machine that is off names what it does not apply, and grows no disk unless it can boot', OPTIONS, async () => {
+  const a = await running()
+  await change(a, { disks: ['logs:1MiB'] })
+  await stop(a)
+  await expect(change(a, { cpu: 'none-such', disk: '64MiB' })).rejects.toThrow('could not boot with that change')
+  expect((await change(a, { disk: '2MiB', disks: ['logs:delete', 'lgos:delete'] })).ignored).toBe(
+    'the disk root of vm keeps its 4 MiB, since a disk never shrinks; vm has no disk lgos to delete',
+  )
+})
+
+test('a change that is taken back leaves the replica of a durable machine too', OPTIONS, async () => {
+  const { named, sites } = await openTrio()
+  const a = await running({}, sites[0], { durable: { replicas: 1 } })
+  const replica = named((await whole(a))[0])
+  const lineage = (): Promise<string> => readFile(join(`${replica.directory}.kept`, 'lineage.json'), 'utf8')
+  await change(a, { memory: '48MiB' })
+  expect(await lineage()).toContain('"next"')
+  expect((await change(a, { memory: '16MiB' })).pending).toBeUndefined()
+  expect(await lineage()).not.toContain('"next"')
 })

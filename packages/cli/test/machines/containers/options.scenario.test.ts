@@ -76,6 +76,8 @@ describe.skipIf(!canBoot)('the machine of an image', { timeout: 900_000 }, () =>
     const isReplicated = () =>
       expect.poll(async () => (await statusOn('a'))?.durable, WAIT).toMatchObject({ keepers: ['a', 'b'], condition: 'running' })
     await isReplicated()
+    const again = await run(...image, '--durable', '--memory', '512MiB', '--dir', directoryOf('b'))
+    expect(again.stderr).toMatch(/app keeps the image that it has.* keeps its present "memory", "disk"/)
     await on('a', 'stop', 'app')
     await expect.poll(() => existsSync(folderOn('b')) && hasText(folderOn('b'), 'secret-42'), WAIT).toBe(true)
 

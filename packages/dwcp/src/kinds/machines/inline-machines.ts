@@ -26,7 +26,8 @@ interface InlineParts {
   ) => Promise<unknown>
 }
 
-const Changed = v.object({ pending: v.exactOptional(v.string()) })
+const IMAGE_OPTIONS = ['ports', 'allow', 'command', 'memory', 'cpus', 'cpu', 'disk', 'volumes', 'restart', 'label']
+const Changed = v.object({ pending: v.exactOptional(v.string()), ignored: v.exactOptional(v.string()) })
 
 export const isMachineSpec = (what: Runnable): what is MachineSpec => isRecord(what) && 'machine' in what && !('kind' in what)
 
@@ -55,11 +56,17 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
   const digest = bytes && (await digestOf(bytes, signal ?? new AbortController().signal))
   const inline = { ...(declared?.inline ?? given), ...withoutUndefined({ digest }) }
   const running = findRunning()
+  const change = async (wanted: object): Promise<v.InferOutput<typeof Changed>> =>
+    v.parse(Changed, await parts.call('change-machine', { workload: id, inline: wanted }, { principal, signal }))
   if (running === undefined || declared !== undefined || spec.useDisks !== undefined) {
     const image = bytes && digest && { image: withDigest(bytes, digest) }
-    return run({ kind: MACHINE_KIND, id, ...plain, inline, ...image })
+    const started = await run({ kind: MACHINE_KIND, id, ...plain, inline, ...image })
+    if ((disk ?? disks) === undefined || started.isNew === false) return started
+    // Only its node knows its disks, and naming them again changes nothing. Best effort: the machine runs.
+    const { ignored } = (await change(withoutUndefined({ disk, disks })).catch(() => undefined)) ?? {}
+    return { ...started, ...withoutUndefined({ ignored }) }
   }
-  const { pending } = v.parse(Changed, await parts.call('change-machine', { workload: id, inline }, { principal, signal }))
+  const { ignored, pending } = await change(inline)
   const { epoch, node: owner, status = 'running' } = running
   return {
     id,
@@ -69,12 +76,24 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
     epoch,
     owner,
     isNew: false,
-    ...withoutUndefined({ pending, ignored: ignoredOf(running, options) }),
+    ...withoutUndefined({ pending, ignored: [ignored, ignoredOf(running, options)].filter(Boolean).join('; ') || undefined }),
   }
 }
 
+/** Adds what the start of a container image has not applied, since its machine exists. Only the owner knows which of that differs. */
+export function withKeptImage(started: StartedWorkload, what: Runnable, options: RunOptions, view: FleetView): StartedWorkload {
+  if (started.isNew !== false || !isRecord(what) || what['isImage'] !== true) return started
+  const { id } = started
+  const given = IMAGE_OPTIONS.filter((name) => what[name] !== undefined)
+  const running = view.holders(id).find(({ node }) => node === started.owner)
+  const upgrade = `${id} keeps the image that it has: for another one, run "dwcp upgrade ${id} --image PATH"`
+  const others = running && ignoredOf(running, options, given)
+  return { ...started, ignored: others === undefined ? upgrade : `${upgrade}. ${others}` }
+}
+
 /** Names the options that only a start applies. A start script must also work after a failover, so they are not refused. */
-function ignoredOf(running: PublishedWorkload, { demand, domain, durable, nodeLabels, on }: RunOptions): string | undefined {
+function ignoredOf(running: PublishedWorkload, options: RunOptions, ofImage: readonly string[] = []): string | undefined {
+  const { demand, domain, durable, nodeLabels, on } = options
   const { replicas, ...others } = typeof durable === 'object' ? withoutUndefined(durable) : {}
   const wanted = running.durable?.wanted
   const isAsAsked = durable ? wanted !== undefined && (replicas ?? wanted - 1) === wanted - 1 : wanted === undefined
@@ -82,7 +101,7 @@ function ignoredOf(running: PublishedWorkload, { demand, domain, durable, nodeLa
     ...(durable !== undefined && !isAsAsked && { durable }),
     ...others,
     ...withoutUndefined({ demand, nodeLabels, domain }),
-  })
+  }).concat(ofImage)
   const parts = [
     ...(names.length > 0 ? [`it keeps its present "${names.join('", "')}": to change that, stop it and start it with these options`] : []),
     ...(on === undefined || on === 'auto' || on === running.node ? [] : [`it stays on ${running.node}: migrate it to ${on}`]),
@@ -93,7 +112,11 @@ function ignoredOf(running: PublishedWorkload, { demand, domain, durable, nodeLa
 /** The advice for any workload is to end it, which pulls the plug of a machine. */
 function withAdvice(error: unknown, running: PublishedWorkload | undefined): unknown {
   if (running?.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return error
-  return nameTaken(running.id, `it is on ${running.node}${running.durable ? '' : ' and is not durable'}; stop it first`, error)
+  return nameTaken(
+    running.id,
+    `it is on ${running.node}${running.durable ? ' and is durable' : ' and is not durable'}; stop it first`,
+    error,
+  )
 }
 
 const declaredError = (workload: WorkloadId): DwcpError =>

@@ -141,7 +141,9 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
     await (image instanceof InlineStart ? image.saveRemovedDisks(record.definition) : image.emptyDeleted(qemu))
     // A start that fails from here on must not take forced disks for an arrival, and drop them.
     if (!isNew && mark !== undefined) await files.removeMark()
-    return new Machine(record, files, qemu, site)
+    const machine = new Machine(record, files, qemu, site)
+    if (machine.next && inline) machine.next.removedAtStart = inline.removed
+    return machine
   } catch (error) {
     await qemu?.end()
     if (!isNew) await inline?.undo().catch(() => undefined)

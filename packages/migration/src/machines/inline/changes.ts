@@ -1,7 +1,7 @@
 // What a start or an order changes in the definition of a machine without a file.
 import * as v from 'valibot'
 import { bytesOf } from '../definition.js'
-import { machineError } from '../errors.js'
+import { machineError, sizeText } from '../errors.js'
 import { type InlineOptions, inlineName, ROOT, readInlineName, splitDisk } from '../inline-definition.js'
 
 /** A part of cloud-init's data. With `true` it is a secret of the machine. */
@@ -33,6 +33,7 @@ const DEFAULTS: InlineOptions = {
 /** The secrets of a workload have the same limit. */
 const MAX_SEED_LENGTH = 65_536
 const FROM_DIGITS = 16
+const MIB = 1 << 20
 
 /** `inlineName` checks these. */
 const later = <Value>(): v.OptionalSchema<v.GenericSchema<unknown, Value>, undefined> => v.optional(v.custom<Value>(() => true))
@@ -83,7 +84,7 @@ export function withChange(former: InlineOptions | undefined, change: Change, pr
     memory = base.memory,
     ports = base.ports,
   } = change
-  const named = [...(change.disk === undefined ? [] : [{ name: ROOT, size: change.disk }]), ...(change.disks ?? []).map(splitDisk)]
+  const named = disksIn(change)
   const had = former?.disks ?? DEFAULTS.disks
   const sizes = new Map(had.map(({ name, size }) => [name, size]))
   for (const { name } of had) if (change.isComplete && name !== ROOT && !named.some((one) => one.name === name)) sizes.delete(name)
@@ -105,6 +106,25 @@ export function withoutShrinking(wanted: InlineOptions, present: InlineOptions, 
     present.disks.find((one, index) => one.name === name && bytesOf(size) <= (sizes[index] ?? 0))
   return { ...wanted, disks: wanted.disks.map((disk) => reached(disk) ?? disk) }
 }
+
+/**
+ * Says what a change asks of the disks in vain. A start script may go on naming a disk that has grown or is gone, so that is not refused.
+ * @param sizes - The present size of each disk by its name, in bytes. It is 0 for one that has yet to be made, or was just taken out.
+ */
+export function unappliedIn(id: string, change: Change, sizes: ReadonlyMap<string, number>): string | undefined {
+  const parts = disksIn(change).flatMap(({ name, size }) => {
+    const sizeBytes = sizes.get(name)
+    if (size === 'delete') return sizeBytes === undefined ? `${id} has no disk ${name} to delete` : []
+    const isSmaller = sizeBytes !== undefined && Math.ceil(bytesOf(size) / MIB) * MIB < sizeBytes
+    return isSmaller ? `the disk ${name} of ${id} keeps its ${sizeText(sizeBytes)}, since a disk never shrinks` : []
+  })
+  return parts.length > 0 ? parts.join('; ') : undefined
+}
+
+const disksIn = ({ disk, disks = [] }: Change): InlineOptions['disks'] => [
+  ...(disk === undefined ? [] : [{ name: ROOT, size: disk }]),
+  ...disks.map(splitDisk),
+]
 
 /** @throws `ERR_MACHINE_DISKS` if a machine that has disks is given another image, which would be ignored or would cost it its data */
 export function requireSameImage(id: string, { from }: InlineOptions, { digest }: Change): void {

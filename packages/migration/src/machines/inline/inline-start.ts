@@ -14,6 +14,7 @@ import type { QemuProcess } from '../qemu-process.js'
 import { saveDisk } from '../saved-disks.js'
 import { type Change, parseChange, requireSameImage, withChange } from './changes.js'
 import { receiveDiskImage } from './disk-image.js'
+import { requireBoot } from './next-boot.js'
 import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, type SeedData, writeSeed } from './seed.js'
 
 const FromCopy = v.object({ isFromCopy: v.literal(true) })
@@ -26,6 +27,8 @@ export class InlineStart implements AsyncDisposable {
   readonly next: string | undefined
   /** False if this node has neither the disks nor the image, and so cannot tell how large the machine is. */
   readonly isKnown: boolean
+  /** The names of the disks that it takes out. */
+  readonly removed: readonly string[]
   readonly #site: MachineSite
   readonly #spec: WorkloadSpec
   readonly #files: MachineFiles
@@ -47,7 +50,10 @@ export class InlineStart implements AsyncDisposable {
     this.#files = site.filesOf(id)
     this.#change = parseChange(inline)
     this.#present = present === undefined ? undefined : readInlineName(present)
-    this.#options = withChange(next === undefined ? undefined : readInlineName(next), this.#change, this.#present)
+    const waiting = next === undefined ? undefined : readInlineName(next)
+    this.#options = withChange(waiting, this.#change, this.#present)
+    const had = [...(this.#present?.disks ?? []), ...(waiting?.disks ?? [])].map(({ name }) => name)
+    this.removed = had.filter((name) => !this.#options.disks.some((disk) => disk.name === name))
     this.name = inlineName(this.#options)
     this.next = isFromCopy ? own?.next : undefined
     this.isKnown = own !== undefined || this.#change.digest !== undefined
@@ -81,7 +87,10 @@ export class InlineStart implements AsyncDisposable {
     let { disks, seeds } = this.#options
     this.#before = { record: await files.readRecord().catch(() => undefined), disks: files.presentDisks() }
     if (existsSync(files.disk(0, { name: ROOT }))) {
-      if (this.#present !== undefined) requireSameImage(id, this.#present, this.#change)
+      const now = this.#present ?? this.#options
+      if (this.#present !== undefined) requireSameImage(id, now, this.#change)
+      // A disk grows for good before QEMU starts. The memory and the ports are reserved before that.
+      await requireBoot(this.#site, id, { now, waiting: now, wanted: { ...this.#options, ports: now.ports } }, Number.POSITIVE_INFINITY)
     } else {
       if (image === undefined)
         throw machineError('ERR_MACHINE_DISKS', `this node has no disks of ${id}, or lacks the first: start it with --disk-image`)

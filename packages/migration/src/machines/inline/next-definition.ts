@@ -1,6 +1,6 @@
 // A change to a machine that runs is kept beside its disks, and travels with them. It is no part of what a move compares, so it blocks none.
 import { isDeepStrictEqual } from 'node:util'
-import { unlessAborted } from '@dwcp/base'
+import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { amendLineage, readLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import { inlineName, readInlineName } from '../inline-definition.js'
@@ -8,7 +8,7 @@ import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
-import { type Change, describeChange, parseChange, requireSameImage, withChange, withoutShrinking } from './changes.js'
+import { type Change, describeChange, parseChange, requireSameImage, unappliedIn, withChange, withoutShrinking } from './changes.js'
 import { requireBoot } from './next-boot.js'
 import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, writeSeed, writeWaitingSeed } from './seed.js'
 
@@ -25,6 +25,8 @@ interface NextParts {
 export class NextDefinition {
   /** What will change then, in words. */
   pending: string | undefined
+  /** The disks that its start has taken out. */
+  removedAtStart: readonly string[] = []
   #onChange: (() => void) | undefined
   /** Set until the replicas have the last change, so that an order which is repeated waits for them again. */
   #isUnconfirmed = false
@@ -48,7 +50,11 @@ export class NextDefinition {
    *
    * @param freeBytes - The most memory that the node could give it.
    */
-  async change(given: unknown, signal: AbortSignal, freeBytes: number = Number.POSITIVE_INFINITY): Promise<{ readonly pending?: string }> {
+  async change(
+    given: unknown,
+    signal: AbortSignal,
+    freeBytes: number = Number.POSITIVE_INFINITY,
+  ): Promise<{ readonly pending?: string; readonly ignored?: string }> {
     const { files, record, replica, site } = this.#parts
     const { definition, id } = record
     await this.#read
@@ -72,7 +78,9 @@ export class NextDefinition {
       await unlessAborted(signal, Promise.resolve(replica?.gate()))
       this.#isUnconfirmed = false
     }
-    return this.pending === undefined ? {} : { pending: this.pending }
+    const others = [...this.removedAtStart, ...waiting.disks.map((disk) => disk.name)].map((disk) => [disk, 0] as const)
+    const known = new Map([...others, ...now.disks.map((disk, index) => [disk.name, sizes[index] ?? 0] as const)])
+    return withoutUndefined({ pending: this.pending, ignored: unappliedIn(id, change, known) })
   }
 
   /** @returns the `seeds` of the next start */

@@ -69,7 +69,7 @@ export class Machine implements HostedWorkload {
   readonly #condition: GuestCondition
   readonly #restarts: RestartWatch | undefined
   readonly #versions: VersionWatch | undefined
-  readonly #next: NextDefinition | undefined
+  readonly next: NextDefinition | undefined
   readonly #orders: GuestOrders
   readonly #backups: LiveBackups
   #letGo: Promise<void> | undefined
@@ -106,7 +106,7 @@ export class Machine implements HostedWorkload {
     this.#condition = condition
     this.#restarts = restartOf(definition.name) === 'no' ? undefined : new RestartWatch(files, qemu.qmp.closed)
     this.#versions = isImageName(definition.name) ? new VersionWatch(files, qemu.qmp.closed) : undefined
-    this.#next = isInlineName(definition.name) ? new NextDefinition({ record, files, qemu, site, replica: this.replica }) : undefined
+    this.next = isInlineName(definition.name) ? new NextDefinition({ record, files, qemu, site, replica: this.replica }) : undefined
     this.#orders = new GuestOrders({
       id,
       qemu,
@@ -114,7 +114,7 @@ export class Machine implements HostedWorkload {
       condition,
       restarts: this.#restarts,
       versions: this.#versions,
-      next: this.#next,
+      next: this.next,
       serial,
       connect: (guestPort) => network.connect(id, guestPort),
       isMoving,
@@ -167,7 +167,7 @@ export class Machine implements HostedWorkload {
   }
 
   get pending(): string | undefined {
-    return this.#next?.pending ?? this.#versions?.pending
+    return this.next?.pending ?? this.#versions?.pending
   }
 
   get image(): HostedWorkload['image'] {
@@ -181,7 +181,7 @@ export class Machine implements HostedWorkload {
   onCondition(listener: () => void): void {
     this.#condition.onChange = listener
     this.#versions?.follow(listener)
-    this.#next?.follow(listener)
+    this.next?.follow(listener)
     this.#restarts?.follow(listener)
     // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
     this.#condition.look().catch(() => undefined)

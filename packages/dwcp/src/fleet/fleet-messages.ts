@@ -43,6 +43,8 @@ export interface NodeMetadata {
   readonly free: NodeResources
   readonly labels: Labels
   readonly isDraining: boolean
+  /** Present while it drains, unless its version does not say why. */
+  readonly isHostGoingDown?: boolean
   readonly isInGroup: boolean
   /** Whether it was started with `join`. */
   readonly hasJoined: boolean
@@ -81,9 +83,10 @@ export type FleetRecord =
   | { readonly members: readonly NodeId[] }
   | { readonly traits: Readonly<Record<string, HostTraits>> }
 
-/** The snapshots that a node has of one machine, by the times at which they were taken. */
+/** The snapshots that a node has of one machine, by their names and the times at which they were taken. */
 export interface HeldSnapshots {
   readonly workload: WorkloadId
+  readonly names: readonly string[]
   readonly takenMs: readonly number[]
 }
 
@@ -239,6 +242,7 @@ const readMetadata: MessageParser<NodeMetadata> = messageParser(
     free: Resources,
     labels: LabelsSchema,
     isDraining: v.boolean(),
+    isHostGoingDown: v.exactOptional(v.boolean()),
     isInGroup: v.boolean(),
     hasJoined: v.boolean(),
     kinds: v.exactOptional(v.array(Name)),
@@ -330,7 +334,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
     unloaded: v.exactOptional(v.array(v.object({ id: Name, status: Status }))),
   }),
   v.object({ disks: DiskRecordSchema }),
-  v.object({ snapshots: v.object({ workload: Name, takenMs: v.array(Amount) }) }),
+  v.object({ snapshots: v.object({ workload: Name, names: v.array(Name), takenMs: v.array(Amount) }) }),
   v.object({ members: v.array(Name) }),
   v.object({ traits: v.record(Name, v.record(Name, v.string())) }),
 ])

@@ -135,6 +135,12 @@ export class FleetView implements Disposable {
     return [...own, ...this.#ofOthers('snapshots')].flatMap(([node, one]) => ('snapshots' in one ? [{ ...one.snapshots, node }] : []))
   }
 
+  /** Whether a node stays although it may be drained. One that does not say why it drains counts as going down. */
+  isStaying(node: NodeId): boolean {
+    const { isDraining, isHostGoingDown = isDraining } = this.metadata(node) ?? {}
+    return this.isAlive(node) && !isHostGoingDown
+  }
+
   /** What the nodes that are not gone say is wrong with them. */
   warnings(): readonly (Warning & { readonly node: NodeId })[] {
     const told = this.#liveRecords('warnings').flatMap(([node, one]) =>

@@ -40,12 +40,11 @@ export class HostShutdown {
   }
 
   async run(drain: () => Promise<DrainReport>): Promise<DrainReport> {
-    const { clock, closing, group, logger, migrator, room, table, view } = this.#parts
+    const { clock, closing, group, logger, migrator, table, view } = this.#parts
     const { only, signal, timeoutMs = 0 } = this.#options
     using over = new LinkedAbort(signal, closing)
     setMaxListeners(0, over.signal)
     logger.info({}, 'the host is shutting down, so its machines move away or shut down')
-    room.isHostGoingDown = true
     migrator.cancelArrivals(this.#reason)
     const mayMove = (id: WorkloadId): boolean => only === undefined || (only === 'durable' && table.isDurable(id))
     for (const machine of this.#machines()) if (!mayMove(machine.id)) this.#begin(machine, over.signal)
@@ -90,7 +89,7 @@ export class HostShutdown {
       .workloadsOfOthers()
       .some(
         ({ durable, node, outlivesNode, status }) =>
-          outlivesNode && (durable !== undefined || status === 'stopping') && view.isAlive(node) && view.metadata(node)?.isDraining,
+          outlivesNode && (durable !== undefined || status === 'stopping') && view.isAlive(node) && !view.isStaying(node),
       )
   }
 

@@ -277,9 +277,9 @@ function ownBuild(): Pick<NodeMetadata, 'version'> {
 }
 
 export function metadataOf({ diskWatch, flags, group, kinds, network: { homes, relays }, options, room }: NodeContext): NodeMetadata {
-  const { capacity, labels, isDraining } = room
+  const { capacity, labels, isDraining, isHostGoingDown } = room
   const hasJoined = (options.join ?? []).length > 0
-  const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
+  const roles = { isDraining, ...(isDraining && { isHostGoingDown }), isInGroup: group !== undefined, hasJoined }
   const obeyed = { digest: flags.digest, v1: v1Mask(flags.status.flags, options.id) }
   return {
     capacity,

@@ -6,7 +6,7 @@ import { Deferred } from '@dwcp/base'
 import { politeArgs, politeFirmware } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import type { DrainOptions, DrainReport } from '../../src/index.ts'
-import { answer, expectSameDisks, openTrio, SOON, type Trio, whole } from './kept-sites.ts'
+import { answer, expectSameDisks, killHost, openTrio, SOON, type Trio, whole } from './kept-sites.ts'
 import { host, openSite, type Site } from './tiny-machines.ts'
 
 const SHUT_DOWN = [{ workload: 'vm', outcome: 'shut down' }]
@@ -111,6 +111,18 @@ describe.skipIf(host.problem !== undefined)('when a host goes down', { timeout: 
     await a.restart()
     await whole(replica)
     expect(await lifeOn(a)).toBe('BS')
+  })
+
+  test.for(['shuts down', 'loses its power'])('a replica that is only drained boots a machine whose host %s', async (how) => {
+    const { named, sites } = await running({ replicas: 1 })
+    const [a, b, c] = sites
+    const replica = named((await whole(a))[0])
+    for (const { node } of [b, c]) node.fleet.setDraining(true)
+    await expect.poll(() => a.node.fleet.nodes().filter(({ isDraining }) => isDraining).length, SOON).toBe(2)
+    // The owner must not wait for the machine that the replica then runs, for which this test has no time.
+    if (how === 'shuts down') expect(await goDown(a, { shutdownTimeoutMs: 600_000 })).toMatchObject({ moved: [], shutDown: SHUT_DOWN })
+    else await killHost(a)
+    await expect.poll(() => lifeOn(replica), SOON).toBe('B')
   })
 
   test.for(['goes', 'is'])('a machine that is stopped while its host %s down stays off', async (when) => {

@@ -168,6 +168,7 @@ export class SnapshotCustody {
       this.#snapshots = all
       this.#records = [...groupBy(all, ({ workload }) => workload)].map(([workload, own]) => ({
         workload,
+        names: own.map(({ name }) => name),
         takenMs: own.map(({ takenMs }) => takenMs),
       }))
       if (!isDeepStrictEqual(former, this.#records)) this.#fleet?.publisher.publish()

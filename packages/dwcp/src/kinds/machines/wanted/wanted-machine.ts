@@ -281,7 +281,7 @@ export class WantedMachine {
       restore: encodeEnding('node-closed', `it goes back to a snapshot, and ${how}`),
     }
     // If its replicas go down too, an end on record is better: the machine then boots without waiting for all of them.
-    const stays = (node: NodeId): boolean => node !== self && view.isAlive(node) && !view.metadata(node)?.isDraining
+    const stays = (node: NodeId): boolean => node !== self && view.isStaying(node)
     await table.end(this.#id, endings[by], by === 'host' && ownership.known(this.#id)?.keepers?.some(stays))
     this.#show(undefined)
     this.#answer(undefined, isClean)

@@ -13,7 +13,7 @@ import { checkNodeId } from '../state-directory.js'
 import { addChangeFlags, type ChangeFlags, changeGroup } from './change-group.js'
 import { addInitCommand } from './init-command.js'
 import { addMemberFlags, ask, type MemberFlags, type ReachedMember, withMember } from './members.js'
-import { addRecoveryCommands, confirmForce } from './recovery-commands.js'
+import { addRecoveryCommands, askToGiveUp, confirmForce, tellOfSnapshots } from './recovery-commands.js'
 import { addEvidenceCommand, addStatusCommand } from './status-commands.js'
 
 /** The timeout is long, because a store may contain a gigabyte. */
@@ -44,8 +44,9 @@ export function addClusterCommand(program: Command): void {
     .action(async (name: string, { force, ...flags }: MemberFlags & ConfirmFlags & { readonly force?: boolean }) => {
       const args = { node: checkNodeId(name), ...(force && { force }) }
       const preview = (): Promise<unknown> => callOperation('group.bury', { ...args, dryRun: true }, flags)
+      const question = `Has the process of ${name} ended for good?`
       if (force) await confirmForce('Bury', [name], flags)
-      else await confirmLoss(flags, { preview, question: `Has the process of ${name} ended for good?`, declined: 'nothing was changed' })
+      else if (!(await confirmLoss(flags, { preview, question, declined: 'nothing was changed' }))) await tellOfSnapshots([name], flags)
       return runOperation(
         'group.bury',
         args,
@@ -111,14 +112,15 @@ function addChangeCommands(cluster: Command): void {
       changeMembers({ [flags.learner ? 'learn' : 'add']: names.map(checkNodeId) }, flags, `${names.join(', ')} added`),
     )
   addChangeFlags(cluster.command('remove'))
-    .description('Removes members, even if they do not run any more.')
+    .description('Removes members, even if they do not run any more. It first names the snapshots that are lost with them.')
     .argument('<names...>')
     .option('--force', 'also if they run workloads, or have the only copy of a durable one, which is lost')
-    .yes('with --force: do not ask at a terminal')
+    .yes('do not ask at a terminal before anything is lost')
     .dryRun()
     .action(async (names: readonly string[], { force, ...flags }: ChangeFlags & ConfirmFlags & { readonly force?: boolean }) => {
       const remove = names.map(checkNodeId)
       if (force) await confirmForce('Remove', remove, flags)
+      else if (await tellOfSnapshots(remove, flags)) await askToGiveUp('Remove', remove, flags)
       return changeMembers({ remove, ...(force && { force }) }, flags, `${names.join(', ')} removed`)
     })
   addChangeFlags(cluster.command('switch'))

@@ -11,7 +11,7 @@ import { checkNodeId } from '../state-directory.js'
 import { addChangeFlags, type ChangeFlags, changeGroup } from './change-group.js'
 import { quorumText } from './group-text.js'
 import { addMemberFlags, ask, type MemberFlags, type MemberStatus, type Question, withMember } from './members.js'
-import { lossLines, type Survey, surveyLines } from './survey-text.js'
+import { lossLines, type Survey, snapshotLines, surveyLines } from './survey-text.js'
 
 /** New members must get the whole store first. */
 const TIMEOUT_MS = 5 * 60_000
@@ -56,7 +56,21 @@ export async function confirmForce(verb: string, names: readonly string[], flags
   await askToGiveUp(verb, names, flags)
 }
 
-const askToGiveUp = (verb: string, names: readonly string[], flags: ConfirmFlags): Promise<unknown> =>
+/** Names the snapshots that a step without `--force` gives up. @returns whether there are any */
+export async function tellOfSnapshots(names: readonly string[], flags: MemberFlags & ConfirmFlags): Promise<boolean> {
+  if (flags.dryRun) return false
+  // An older node cannot tell, and any other failure shows in the step itself.
+  const survey = await withGroup(flags, (question) =>
+    surveyOf(question, 'group.survey', { without: names }).catch((error: unknown) => {
+      if (isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
+    }),
+  )
+  const lines = survey ? snapshotLines(survey) : []
+  for (const line of lines) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
+  return lines.length > 0
+}
+
+export const askToGiveUp = (verb: string, names: readonly string[], flags: ConfirmFlags): Promise<unknown> =>
   confirmLoss(flags, { question: `${verb} ${names.join(', ')}, and lose any state that is only there?`, declined: 'nothing was changed' })
 
 async function recover(flags: MemberFlags & ConfirmFlags, { output }: Command): Promise<void> {
@@ -101,7 +115,7 @@ async function replace(
     const survey = await surveyOf(question, 'group.survey', { without: [old] })
     output.tell(surveyLines(survey), survey)
     await requireBurial(old, next, () => question('group.bury', { node: old, ...forced, dryRun: true }))
-    warnOfMachines(old, next, nodes)
+    warnOfMachines(old, next, nodes, survey)
     return { change: changeOf(old, next, status), identity: survey.identity, hasLosses: lossLines(survey).length > 0 }
   })
   const authority = await authorityIn(flags.identity ?? (flags.dir.some(isApi) ? undefined : identity))
@@ -131,10 +145,11 @@ function requireJoined(next: string, { members }: MemberStatus, nodes: readonly 
   throw usageError(`no node is called ${next}: start the new one first, with --group - and --join`)
 }
 
-function warnOfMachines(old: string, next: string, nodes: readonly FleetMember[]): void {
+function warnOfMachines(old: string, next: string, nodes: readonly FleetMember[], { snapshots }: Survey): void {
   const runsMachines = (name: string): boolean | undefined => nodes.find(({ id }) => id === name)?.kinds?.includes('qemu')
   if (!runsMachines(old)) return
-  printNotice(`dwcp: any snapshots on ${old} are lost with it`)
+  // A node of 3.3.0 does not publish which it has.
+  if (!snapshots?.length) printNotice(`dwcp: any snapshots on ${old} are lost with it`)
   if (runsMachines(next) === false)
     printNotice(`dwcp: unlike ${old}, ${next} takes no machines and no replicas of them: start it with --machines`)
 }

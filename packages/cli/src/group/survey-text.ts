@@ -24,6 +24,7 @@ export interface Survey {
   }[]
   readonly lost: readonly string[]
   readonly workloads: readonly Fate[]
+  readonly snapshots?: readonly { readonly workload: string; readonly node: string; readonly names: readonly string[] }[]
   readonly source?: string
   readonly isPartial?: boolean
   readonly unseen?: { readonly workloads: readonly string[]; readonly sinceMs?: number }
@@ -76,8 +77,11 @@ function doubtLines({ alreadyLost, isPartial, lost, source, survivors, unseen, w
   return lines
 }
 
-/** Says which workloads lose their state, or a part of it. */
-export const lossLines = ({ workloads }: Survey): readonly string[] => workloads.filter(isLoss).map(fateText)
+/** Says which workloads lose their state, a part of it, or snapshots. */
+export const lossLines = (survey: Survey): readonly string[] => [...survey.workloads.filter(isLoss).map(fateText), ...snapshotLines(survey)]
+
+export const snapshotLines = ({ snapshots = [] }: Survey): readonly string[] =>
+  snapshots.map(({ names, node, workload }) => `${workload} loses the snapshots that only ${node} has: ${listOf(names)}`)
 
 function fateText({ backup: found, fate, hasFailed, id, node }: Fate): string {
   if (hasFailed) return `${id} has failed on ${node}, and waits for a command: "dwcp fleet" says which`

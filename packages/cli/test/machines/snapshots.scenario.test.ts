@@ -35,8 +35,9 @@ test.skipIf(problem !== undefined)(
     )
     writeFileSync(directoryOf('user-data'), '#cloud-config\nlocale: made-up\n')
     try {
-      const { address } = await start('today', 'a', ['node', '--machines', machines])
-      await start('today', 'b', ['node', '--machines', machines, '--join', address])
+      const { address } = await start('today', 'a', ['node', '--machines', machines, '--group', 'a,b'])
+      await start('today', 'b', ['node', '--machines', machines, '--group', 'a,b', '--join', address])
+      await expect.poll(() => on('a', 'fleet'), { timeout: 30_000 }).toContain('2 of 2 alive')
       const made = `--disk-image ${directoryOf('image')} --cloud-init ${directoryOf('user-data')} --memory 32MiB --disk 8MiB`
       await on('a', `start ${made} --id db --port ${await reservePort()}:22`)
       expect(await on('b', 'snapshot take db one --description first')).toMatch(/^took the snapshot one of db: .* on a\n/)
@@ -55,7 +56,7 @@ test.skipIf(problem !== undefined)(
       expect(await on('a', 'snapshot list')).toMatch(/\ndb +one .* b +first\n$/)
       await expect(on('b', 'snapshot restore db one')).rejects.toThrow('will be lost. Confirm it with --yes')
       expect(await rawOf('b', 'db', 'disk-logs')).toHaveLength(4 << 20)
-      expect(await on('b', 'snapshot restore db one --yes')).toBe('db has the disks of one, and runs on b\n')
+      expect(await on('b', 'snapshot restore db one --yes')).toMatch(/^db has the disks of one, and runs on b\n.*saved as .*disk-logs/)
       await expect(rawOf('b', 'db', 'disk-logs')).rejects.toThrow('No such file')
       expect(await rawOf('b', 'db', 'cloud-init')).toBe(seeds[0])
 
@@ -66,6 +67,10 @@ test.skipIf(problem !== undefined)(
       await on('b', 'delete-disks db --on b --yes')
       const left = await run(process.execPath, [main, 'drain', '--dir', directoryOf('b')]).catch((error: { stderr: string }) => error)
       expect(left.stderr).toContain('the snapshots of db stay on this node')
+      await on('b', 'stop twin --timeout 0s')
+      await on('b', 'delete-disks twin --yes')
+      const removed = await run(process.execPath, [main, 'cluster', 'remove', 'b', '--dir', directoryOf('a')])
+      expect(removed.stderr).toContain('without b, db loses the snapshots that only b has: two')
     } finally {
       for (const pid of processesIn(directoryOf(''))) process.kill(pid, 'SIGKILL')
     }

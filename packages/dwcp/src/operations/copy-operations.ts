@@ -3,6 +3,7 @@ import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../durable/copy-types.js'
 import type { KnownDisks } from '../kinds/machines/off-copies.js'
+import { verifySnapshots } from '../kinds/machines/operations/snapshot-operations.js'
 import { Name } from '../links/message-parser.js'
 import { membersOf } from '../membership/group-members.js'
 import { programOfShard } from '../workloads/shard-count.js'
@@ -148,7 +149,7 @@ async function verify(workload: WorkloadId | undefined, context: OperationContex
   ]
   // Both the owner and the keeper may have found the same fault.
   const findings = new Map([...others, ...found.flat()].map((one) => [JSON.stringify([one.workload, one.node, one.outcome]), one]))
-  return { ...report, findings: [...findings.values()] }
+  return { ...report, findings: [...findings.values(), ...(await verifySnapshots(workload, context))] }
 }
 
 const shortened = <Item extends { readonly reason?: string | undefined }>(item: Item): Item =>

@@ -2,6 +2,7 @@ import { unlessLate } from '@dwcp/base'
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
+import { isRevoked } from '../membership/revoked.js'
 import type { OperationContext } from './entry/operation.js'
 import { isLinked, linkLive } from './links-on-demand.js'
 
@@ -82,6 +83,28 @@ export async function checkDeparture(
   const text = risks.flatMap(([atRisk, why]) => (atRisk.length === 0 ? [] : `${listOf(atRisk)} ${why}`)).join('; ')
   throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${text}; or give --force to ${step} ${who} all the same`, { details: { workloads } })
 }
+
+/** The snapshots of one machine that only one node has. */
+export interface SoleSnapshots {
+  readonly workload: WorkloadId
+  readonly node: NodeId
+  readonly names: readonly string[]
+}
+
+/** The snapshots that would go with some nodes. They refuse no step, since each host that dies may take some with it. */
+export function snapshotsOnlyOn(leaving: readonly NodeId[], { context, fleet }: OperationContext): readonly SoleSnapshots[] {
+  const all = fleet.view.snapshots()
+  const others = all.filter(({ node }) => !leaving.includes(node) && !isRevoked(node, context.options))
+  return all.flatMap(({ names, node, takenMs, workload }) => {
+    const elsewhere = others.flatMap((one) => (one.workload === workload ? one.takenMs : []))
+    const sole = names.filter((_, index) => !elsewhere.includes(takenMs[index] ?? 0))
+    return leaving.includes(node) && sole.length > 0 ? [{ workload, node, names: sole }] : []
+  })
+}
+
+/** Says that for a dry run. */
+export const snapshotEffects = (leaving: readonly NodeId[], context: OperationContext): readonly string[] =>
+  snapshotsOnlyOn(leaving, context).map(({ names, node, workload }) => `only ${node} has these snapshots of ${workload}: ${listOf(names)}`)
 
 function listOf(names: readonly string[]): string {
   const more = names.length - NAMED_MAX

@@ -3,7 +3,7 @@ import { unlessAborted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
-import { checkDeparture, requireKnown } from './departure-check.js'
+import { checkDeparture, requireKnown, snapshotEffects } from './departure-check.js'
 import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
@@ -58,6 +58,7 @@ export const GROUP_OPERATIONS: Operations = {
         ...add.map((name) => `${name} would become a voter`),
         ...learn.map((name) => `${name} would become a learner`),
         ...remove.map((name) => ([...incoming, ...learners].includes(name) ? `${name} would be removed` : `${name} is no member`)),
+        ...snapshotEffects(remove, context),
         `the voters would be ${[...voters].join(', ') || 'none, which the group refuses'}`,
       ]
     },
@@ -111,7 +112,7 @@ export const GROUP_OPERATIONS: Operations = {
           ? `${workload} would end, and its only copy would be given up`
           : `${workload} would lose its copy on ${name}`
       })
-      return [`${name} would be declared dead`, ...effects]
+      return [`${name} would be declared dead`, ...effects, ...snapshotEffects([name], context)]
     },
     async handle({ node: name, force }, context) {
       await checkBurial(name, force, context)

@@ -3,7 +3,7 @@ import { DwcpError, type Grant, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { membersOf } from '../membership/group-members.js'
-import { requireKnown } from './departure-check.js'
+import { requireKnown, type SoleSnapshots, snapshotEffects, snapshotsOnlyOn } from './departure-check.js'
 import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { NoArguments, Text } from './entry/schemas.js'
 import { changeMembers } from './group-operations.js'
@@ -27,6 +27,8 @@ export interface Survey {
   readonly survivors: readonly Holdings[]
   readonly lost: readonly NodeId[]
   readonly workloads: readonly Fate[]
+  /** The snapshots that only the lost members have. */
+  readonly snapshots?: readonly SoleSnapshots[] | undefined
   /** The survivor from whose log a recovery goes on. */
   readonly source?: NodeId | undefined
   /** Whether that has entries which it has not applied, so that `workloads` may be incomplete. */
@@ -46,6 +48,7 @@ const SurveySchema: v.GenericSchema<unknown, Survey> = v.object({
   survivors: v.array(HoldingsSchema),
   lost: Names,
   workloads: v.array(FateSchema),
+  snapshots: v.optional(v.array(v.object({ workload: Text, node: Text, names: Names }))),
   source: v.optional(Text),
   isPartial: v.optional(v.boolean()),
   unseen: v.optional(v.object({ workloads: Names, sinceMs: v.optional(v.number()) })),
@@ -72,6 +75,7 @@ export const RECOVERY_OPERATIONS: Operations = {
         survivors,
         lost: without,
         workloads,
+        snapshots: snapshotsOnlyOn(without, context),
         alreadyLost: context.fleet.statuses.lost(),
         ...withoutUndefined({ identity: context.context.options.membership }),
       }
@@ -91,6 +95,7 @@ export const RECOVERY_OPERATIONS: Operations = {
       return [
         ...lost.map((id) => `${id} would be given up`),
         ...losses.map(({ id }) => `${id} would lose state`),
+        ...snapshotEffects(lost, context),
         ...(unseen ? ['all that they have done without the survivors would be lost'] : []),
       ]
     },
@@ -222,6 +227,7 @@ async function recoverHere(
     source: node.id,
     ...withoutUndefined({ unseen, alreadyLost }),
     workloads: fatesOf(grants, survivors, lost, context),
+    snapshots: snapshotsOnlyOn(lost, context),
   })
   const isPartial = node.group.status().appliedIndex < (source.logEnd?.index ?? 0)
   if (confirmed === undefined) return { ...surveyOf(node.ownership.allKnown()), isPartial }

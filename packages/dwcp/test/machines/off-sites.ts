@@ -12,11 +12,13 @@ export const DISK = { size: '8MiB' }
 export async function twoSites({
   isGroup = false,
   definition = {},
+  node: more = {},
 }: {
   isGroup?: boolean
   definition?: object
+  node?: Partial<NodeOptions>
 } = {}): Promise<readonly [Site, Site]> {
-  const node: Partial<NodeOptions> = { mode: 'datacenter', ...(isGroup && { group: { members: ['a', 'b'] } }) }
+  const node: Partial<NodeOptions> = { mode: 'datacenter', ...(isGroup && { group: { members: ['a', 'b'] } }), ...more }
   const a = await openSite('a', { definition: { disks: [DISK], ...definition }, node })
   const contact = isGroup ? { peers: { a: a.node.address } } : { join: [a.node.address] }
   const b = await openSite('b', { definition: { disks: [DISK], ...definition }, node: { ...node, ...contact } })

@@ -1,12 +1,13 @@
 // Snapshots and clones of real QEMU machines.
 import { existsSync } from 'node:fs'
-import { cp, open, readdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { cp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import { machineDirectory } from '@dwcp/migration/qemu'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import type { OperationCaller } from '../../src/index.ts'
+import type { CopiesReport, NodeRules, OperationCaller } from '../../src/index.ts'
 import { answer, expectSameDisks, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { byteOf, DISK, runAndWrite, start, stop, twoSites } from './off-sites.ts'
 import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
@@ -16,6 +17,7 @@ interface Listed {
   readonly node: string
   readonly storedBytes: number
   readonly isOfFormerDisks: boolean
+  readonly stays?: string
 }
 
 const OPTIONS = { timeout: 180_000, skip: host.problem !== undefined }
@@ -29,6 +31,21 @@ const placesOn = async (site: Site): Promise<readonly string[]> => (await list(s
 const folderOf = (site: Site): string => machineDirectory(join(dirname(site.directory), '.snapshots'), 'vm')
 const problemsOn = ({ node }: Site): readonly string[] =>
   node.fleet.reportedProblems?.().flatMap(({ kind, message }) => (kind === 'snapshot' ? [message] : [])) ?? []
+
+const obey = ({ node }: Site, rules: Partial<NodeRules>): void =>
+  node.obey({
+    refresh: async () => undefined,
+    tenant: () => undefined,
+    limitsOf: () => undefined,
+    whyNotOn: () => undefined,
+    withinQuota: (_, put) => put(),
+    ...rules,
+  })
+
+async function findingsOn({ node }: Site): Promise<readonly string[]> {
+  const { findings = [] } = (await node.operations.call('copies.verify')) as CopiesReport
+  return findings.flatMap((one) => (one.reason.includes('snapshot') ? `${one.node}: ${one.outcome}: ${one.reason}` : []))
+}
 
 async function doorsOf({ node }: Site): Promise<readonly number[]> {
   const { doors } = (await node.operations.call('status')) as { doors: { ports: { port: number; problem?: string }[] }[] }
@@ -134,18 +151,100 @@ test('a shutdown does not wait for snapshots, and damage or a name that is taken
   expect(byteOf(b)).toBe(1)
 })
 
-test('after a failover, snapshots follow when their node is back', OPTIONS, async () => {
+test('snapshots go to no node that may not have their machine, and rest while that node moves it', OPTIONS, async () => {
+  const [a, b, c] = (await openTrio()).sites
+  await eventually(() => runAndWrite(a, 1))
+  await call(a, 'take', { name: 'one' })
+  const forbidOn = (site: Site, why: string | undefined): void => obey(site, { whyNotOn: (_, id) => (id === 'b' ? why : undefined) })
+  const whyStays = async (): Promise<string | undefined> => (await list(a))[0]?.stays
+  b.hooks.wrap = (target) => ({
+    start(grant) {
+      for (const site of [a, b]) forbidOn(site, `${site.node.id} knows a rule`)
+      return target.start(grant)
+    },
+  })
+  await a.node.fleet.migrate('vm', 'b', { exceedDowntime: true })
+  await expect.poll(whyStays, SOON).toBe('b may not have them: a knows a rule')
+  forbidOn(a, undefined)
+  await expect.poll(whyStays, SOON).toContain('may not be on b: b knows a rule')
+  expect(existsSync(folderOf(b))).toBe(false)
+
+  const reached = new Deferred()
+  const released = new Deferred()
+  c.hooks.wrap = () => ({
+    async prepare() {
+      reached.resolve()
+      await released.promise
+      throw new Error('the move is refused')
+    },
+  })
+  const move = b.node.migrate('vm', 'c').catch(String)
+  await reached.promise
+  forbidOn(b, undefined)
+  const isUnderWay = async (): Promise<boolean> => (await readdir(dirname(b.directory))).some((name) => name.endsWith('.snapshot'))
+  await expect.poll(isUnderWay, SOON).toBe(true)
+  await new Promise((resolve) => setTimeout(resolve, 1000))
+  expect([await isUnderWay(), existsSync(folderOf(b))]).toEqual([true, false])
+  released.resolve()
+  await move
+  await expect.poll(() => placesOn(a), SOON).toEqual(['one on b'])
+})
+
+test('a verification that is ordered finds a changed byte and a missing file on another node', OPTIONS, async () => {
+  const [a, b] = await twoSites({ node: { verifyBytesPerSecond: 0 } })
+  await runAndWrite(a, 1)
+  await call(a, 'take', { name: 'one' })
+  expect(await findingsOn(b)).toEqual([])
+  const path = join(folderOf(a), String((await readdir(folderOf(a)))[0]))
+  await writeFile(path, (await readFile(path)).fill(9, 8192, 8193))
+  expect(await findingsOn(b)).toEqual([expect.stringContaining('a: bad: the snapshot one is damaged')])
+  await rm(path)
+  expect(await findingsOn(b)).toEqual([expect.stringContaining('is missing')])
+  await expect.poll(() => problemsOn(b), SOON).toEqual([expect.stringContaining('is missing')])
+  await call(b, 'delete', { name: 'one' })
+  await expect.poll(async () => [await list(b), problemsOn(b)], SOON).toEqual([[], []])
+})
+
+test('after a failover, snapshots are named as only on their node, and follow when that is back', OPTIONS, async () => {
   const trio = await openTrio()
   const [a] = trio.sites
   await eventually(() => start(a, { durable: { replicas: 1 } }))
   const heir = trio.named((await whole(a))[0])
   await write(a, 1)
   await call(a, 'take', { name: 'one' })
+  await expect.poll(() => heir.node.fleet.snapshotHolders?.(), SOON).toHaveLength(1)
   await killHost(a)
   await expect.poll(() => heir.node.workloads()[0]?.state, SOON).toBe('running')
+  const { operations } = heir.node
+  const sole = { snapshots: [{ workload: 'vm', node: 'a', names: ['one'] }] }
+  expect(await operations.call('group.survey', { without: ['a'] })).toMatchObject(sole)
+  const named = { effects: expect.arrayContaining(['only a has these snapshots of vm: one']) }
+  expect(await operations.call('group.reconfigure', { remove: ['a'], dryRun: true })).toMatchObject(named)
+  await eventually(async () => expect(await operations.call('group.bury', { node: 'a', dryRun: true })).toMatchObject(named))
+  expect(await findingsOn(heir)).toEqual(['a: not verified: its snapshots were not read: it does not answer'])
   await a.restart()
   await expect.poll(() => existsSync(folderOf(a)), SOON).toBe(false)
   expect(await placesOn(heir)).toEqual([`one on ${heir.node.id}`])
+})
+
+test('the snapshot on a node that was silent at a deletion does not pass for one of the next machine', OPTIONS, async () => {
+  const trio = await openTrio()
+  const [a] = trio.sites
+  await eventually(() => start(a, { durable: { replicas: 1 } }))
+  const heir = trio.named((await whole(a))[0])
+  await call(a, 'take', { name: 'old' })
+  await killHost(a)
+  await expect.poll(() => heir.node.workloads()[0]?.state, SOON).toBe('running')
+  await stop(heir)
+  // A control plane keeps this record.
+  const givenUp: string[] = []
+  obey(heir, { giveUpDisks: async (_, disks) => givenUp.push(...disks) > 0, isGivenUp: (_, disks) => givenUp.includes(disks) })
+  await eventually(() => heir.node.operations.call('delete-disks', { workload: 'vm' }))
+  await eventually(() => start(heir))
+  await a.restart()
+  await expect.poll(() => heir.node.fleet.nodes('a')[0]?.state, SOON).toBe('alive')
+  await expect.poll(() => list(heir), SOON).toMatchObject([{ name: 'old', isOfFormerDisks: true }])
+  expect(await call(heir, 'restore', { name: 'old' })).toMatchObject({ notes: [expect.stringContaining('of an earlier machine')] })
 })
 
 test('a restore that fails or is cancelled leaves the guest running, and a tenant reaches no foreign snapshot', OPTIONS, async () => {

@@ -17,7 +17,7 @@ export function machineError(code: MachineErrorCode, message: string, cause?: un
   return new DwcpError(code, message, cause === undefined ? {} : { cause })
 }
 
-export function snapshotError(reason: 'name-taken' | 'missing' | 'damaged', message: string): DwcpError<MachineErrorCode> {
+export function snapshotError(reason: 'name-taken' | 'too-many' | 'missing' | 'damaged', message: string): DwcpError<MachineErrorCode> {
   return new DwcpError('ERR_MACHINE_SNAPSHOT', message, { details: { reason } })
 }
 

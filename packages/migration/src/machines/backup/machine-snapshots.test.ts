@@ -13,13 +13,16 @@ import { machineDirectory } from '../machine-files.ts'
 import { type ArchiveHead, ArchiveReader, type Batch, type Piece, writeArchive } from './archive-format.ts'
 import { MachineSnapshots } from './machine-snapshots.ts'
 
-const watch = vi.hoisted(() => ({ onStep: (): void => undefined }))
+const watch = vi.hoisted(() => ({ onStep: (): void => undefined, hidesTimes: false }))
 // The calls are the real ones. A test only learns of each moment at which a crash would leave other names behind.
 vi.mock('node:fs/promises', async (original) => {
   const real = await original<typeof promises>()
   return {
     ...real,
     rename: (...call: Parameters<typeof real.rename>) => real.rename(...call).then(watch.onStep),
+    // A medium that rots changes no time of a file, as the write of a test does.
+    stat: async (...call: Parameters<typeof real.stat>) =>
+      Object.assign(await real.stat(...call), watch.hidesTimes && { ctimeNs: 0n, mtimeNs: 0n, ctimeMs: 0, mtimeMs: 0 }),
     rm: (...call: Parameters<typeof real.rm>) => real.rm(...call).then(watch.onStep),
   }
 })
@@ -58,10 +61,11 @@ async function openStore(hasBase = true) {
   onTestFinished(() => rm(directory, { recursive: true }))
   const store = new MachineSnapshots(directory)
   const folder = machineDirectory(join(directory, '.snapshots'), 'db')
-  const take = (name: string, parent: string | undefined, passes: readonly Pages[], { isChanges = false, isCut = false } = {}) =>
+  const take = (name: string, parent: string | undefined, passes: readonly Pages[], { isChanges = false, isCut = false, most = 64 } = {}) =>
     store.take('db', {
       name,
       parent,
+      most,
       identity: 'one',
       signal,
       read(since, keep) {
@@ -148,7 +152,15 @@ test('a snapshot that is cut off leaves nothing, and its name is free', async ()
   })
 })
 
+test('snapshots that are ordered together do not pass their limit', async () => {
+  const { take } = await openStore()
+  const takes = await Promise.allSettled(['one', 'two', 'three'].map((name) => take(name, undefined, [filled(1)], { most: 2 })))
+  expect(takes).toMatchObject([{ value: [] }, { value: [] }, { reason: { details: { reason: 'too-many' } } }])
+})
+
 test('a new snapshot does not build on one that has rotted since it was written', async () => {
+  watch.hidesTimes = true
+  onTestFinished(() => void (watch.hidesTimes = false))
   const { folder, read, take } = await openStore()
   await take('one', undefined, [filled(1)])
   await using file = await open(join(folder, String((await readdir(folder))[0])), 'r+')
@@ -169,6 +181,22 @@ test('a damaged snapshot is neither restored nor built on, and can be deleted', 
   expect((await store.list('db')).find(({ name }) => name === 'one')?.problem).toMatch('cannot be read')
   await store.delete('db', 'one', signal)
   expect([await read('two'), (await readdir(folder)).length]).toEqual([filled(1), 1])
+})
+
+test('a snapshot whose file was deleted by hand is missed until it is deleted, also one of an older version', async () => {
+  const { directory, folder, store, take } = await openStore()
+  await take('old', undefined, [filled(1)])
+  await rm(join(directory, '.snapshot-notes'), { recursive: true })
+  await store.verify('db', async () => undefined, signal)
+  await rm(dirname(folder), { recursive: true })
+  await take('new', undefined, [filled(2)])
+  await rm(folder, { recursive: true })
+  const later = new MachineSnapshots(directory)
+  const missed = await later.list()
+  expect(missed).toMatchObject(['old', 'new'].map((name) => ({ name, problem: expect.stringContaining(`${name}.snapshot is missing`) })))
+  await later.delete('db', 'old', signal, missed[0]?.takenMs)
+  await later.delete('db', 'new', signal)
+  expect(await later.list()).toEqual([])
 })
 
 type Store = Awaited<ReturnType<typeof openStore>>

@@ -36,6 +36,10 @@ import {
   verifyFile,
   writeInSteps,
 } from './snapshot-files.js'
+import { addNotes, lostOf, notesIn, removeNotes } from './snapshot-notes.js'
+
+/** A file, or the note of one. */
+type Known = Pick<Link, 'name' | 'state'> & { readonly takenMs: number }
 
 /** Work on the snapshots of a machine that takes too long to hold their turn. A deletion ends it instead. */
 interface Background {
@@ -52,6 +56,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
   readonly care: SnapshotCare = this
   readonly #directory: string
   readonly #folder: string
+  readonly #notes: string
   readonly #turns = new KeyedSerialQueue<WorkloadId>()
   readonly #arrivals = new KeyedSerialQueue<WorkloadId>()
   readonly #background = new Set<Background>()
@@ -61,19 +66,28 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
   constructor(directory: string) {
     this.#directory = directory
     this.#folder = join(directory, '.snapshots')
+    this.#notes = join(directory, '.snapshot-notes')
   }
 
   async list(id?: WorkloadId): Promise<readonly Snapshot[]> {
-    const folders = id === undefined ? (await namesIn(this.#folder)).map((name) => join(this.#folder, name)) : [this.#folderOf(id)]
+    const names = id === undefined ? [...(await namesIn(this.#folder)), ...(await namesIn(this.#notes))] : [basename(this.#folderOf(id))]
     const all: Snapshot[] = []
-    for (const folder of folders) all.push(...describe(await linksIn(folder), id, this.#damage))
+    for (const name of new Set(names)) {
+      // A listing waits for no order, so only a note counts that is there both before and after the files are read.
+      const before = await notesIn(join(this.#notes, name))
+      const links = await linksIn(join(this.#folder, name))
+      const notes = (await notesIn(join(this.#notes, name))).filter(({ state }) => before.some((note) => note.state === state))
+      all.push(...describe(links, id ?? notes[0]?.workload, this.#damage), ...lostOf(notes, links, join(this.#folder, name)))
+    }
     return all.sort((one, other) => one.takenMs - other.takenMs)
   }
 
-  take(id: WorkloadId, { description, identity, name, parent: wanted, read, signal }: SnapshotOrder): Promise<readonly string[]> {
+  take(id: WorkloadId, { description, identity, most, name, parent: wanted, read, signal }: SnapshotOrder): Promise<readonly string[]> {
     if (!NAME.test(name)) return Promise.reject(new RangeError(`${JSON.stringify(name)} is not the name of a snapshot`))
     return this.#inTurn(id, signal, async (links) => {
       if (links.some((link) => link.name === name)) throw snapshotError('name-taken', `${id} has a snapshot ${name} already`)
+      if (most !== undefined && links.filter((link) => link.name !== undefined).length >= most)
+        throw snapshotError('too-many', `${id} has as many snapshots as are allowed: delete one first`)
       const notes: string[] = []
       const candidate = links.find((link) => wanted !== undefined && link.name === wanted)
       await using content = new SnapshotContent()
@@ -121,10 +135,9 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
 
   delete(id: WorkloadId, name: string | undefined, signal: AbortSignal, takenMs?: number): Promise<string | undefined> {
     this.#interrupt((work) => work.id === id)
-    return this.#delete(id, signal, (links) => {
-      if (name === undefined) return links
-      if (takenMs === undefined) return [named(links, id, name)]
-      return links.filter((link) => link.name === name && (link.head?.snapshot?.takenMs ?? link.usedMs) === takenMs)
+    return this.#delete(id, signal, (all) => {
+      if (name === undefined) return all
+      return takenMs === undefined ? [named(all, id, name)] : all.filter((one) => one.name === name && one.takenMs === takenMs)
     })
   }
 
@@ -154,7 +167,9 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
     })
     const kept = await give(files, work.signal)
     this.#interrupt((other) => other.id === id && other.ending.signal !== work.signal)
-    await this.#delete(id, work.signal, () => offered.filter(({ state }) => kept.includes(state)))
+    await this.#delete(id, work.signal, (all) =>
+      all.filter(({ state }) => kept.includes(state) && offered.some((link) => link.state === state)),
+    )
   }
 
   async send(id: WorkloadId, state: string, sink: ArchiveSink, signal: AbortSignal): Promise<void> {
@@ -247,9 +262,13 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
     this.#damage.delete(state)
   }
 
-  #delete(id: WorkloadId, signal: AbortSignal, choose: (links: readonly Link[]) => readonly Link[]): Promise<string | undefined> {
+  #delete(id: WorkloadId, signal: AbortSignal, choose: (all: readonly Known[]) => readonly Known[]): Promise<string | undefined> {
     return this.#inTurn(id, signal, async (links) => {
-      for (const { path, state } of choose(links)) await rename(path, join(dirname(path), fileNameOf(state)))
+      const files = links.map((link) => ({ ...link, takenMs: link.head?.snapshot?.takenMs ?? link.usedMs }))
+      const chosen = choose([...files, ...(await notesIn(this.#notesOf(id)))])
+      const isChosen = ({ state }: Known): boolean => chosen.some((one) => one.state === state)
+      await removeNotes(this.#notesOf(id), isChosen)
+      for (const { path, state } of files.filter(isChosen)) await rename(path, join(dirname(path), fileNameOf(state)))
       if (links.length > 0) await syncDirectory(this.#folderOf(id))
       return this.#tidy(id, signal).then(
         () => undefined,
@@ -345,6 +364,12 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
     await mkdir(this.#folderOf(id), { recursive: true, mode: 0o700 })
     await rename(part, join(this.#folderOf(id), name))
     await this.#syncFolder(id)
+    await this.#note(id, await linksIn(this.#folderOf(id)))
+  }
+
+  /** Best effort: a snapshot is whole without its note, and the next verification tries again. */
+  #note(id: WorkloadId, links: readonly Link[]): Promise<void> {
+    return addNotes(this.#notesOf(id), links).catch(() => undefined)
   }
 
   async #syncFolder(id: WorkloadId): Promise<void> {
@@ -367,7 +392,11 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
   }
 
   #links(id: WorkloadId, signal: AbortSignal): Promise<readonly Link[]> {
-    return this.#inTurn(id, signal, async (links) => links)
+    return this.#inTurn(id, signal, (links) => this.#note(id, links).then(() => links))
+  }
+
+  #notesOf(id: WorkloadId): string {
+    return machineDirectory(this.#notes, id)
   }
 
   #folderOf(id: WorkloadId): string {
@@ -388,7 +417,7 @@ function streamOf(head: ArchiveHead, batches: AsyncIterable<Batch>): AsyncIterab
   return { [Symbol.asyncIterator]: () => archive[Symbol.asyncIterator]() }
 }
 
-function named(links: readonly Link[], id: WorkloadId, name: string): Link {
+function named<One extends Pick<Link, 'name'>>(links: readonly One[], id: WorkloadId, name: string): One {
   const link = links.find((one) => one.name === name)
   if (link === undefined) throw snapshotError('missing', `${id} has no snapshot ${name} on this node`)
   return link

@@ -1,7 +1,9 @@
 import { messageOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { CopyFinding } from '../../../durable/copy-types.js'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
+import { groupBy } from '../../../group-by.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
@@ -78,7 +80,8 @@ export const SNAPSHOT_OPERATIONS: Operations = {
         const { isRunning = false, notes } = await stepOn(machine.node, { step: 'restore', workload, name, from: snapshot.node }, context)
         if (!machine.isOff && !isRunning)
           throw snapshotError(workload, 'not-started', notes.at(-1) ?? `${workload} has its disks, but is off`)
-        return { node: machine.node, time: listed(snapshot).time, isRunning, notes }
+        const foreign = snapshot.isOfFormerDisks ? [`that was ${snapshotInWords(snapshot)}`] : []
+        return { node: machine.node, time: listed(snapshot).time, isRunning, notes: [...foreign, ...notes] }
       }),
   }),
 
@@ -143,6 +146,31 @@ export async function deleteSnapshots(
   return snapshots.flatMap(({ holders, name }) => holders.map((node) => ({ name, node, reason: reasons.get(node) })))
 }
 
+/** Has each node read its snapshots of one machine, or of all. */
+export async function verifySnapshots(wanted: WorkloadId | undefined, context: OperationContext): Promise<readonly CopyFinding[]> {
+  const { view } = context.fleet
+  const published = view.snapshots().filter((one) => one.workload === (wanted ?? one.workload))
+  const { snapshots, unanswered } = await surveySnapshots(wanted, context)
+  const held = snapshots.flatMap(({ holders, workload }) => holders.map((node) => ({ node, workload })))
+  const verifyOn = async (node: NodeId, workloads: ReadonlySet<WorkloadId>): Promise<readonly CopyFinding[]> => {
+    const findings: CopyFinding[] = []
+    for (const workload of workloads) {
+      try {
+        if (unanswered.includes(node)) throw new Error('it does not answer')
+        if (node !== context.node.id && !view.supports(node, 'following-snapshots')) throw new Error('it runs an older version')
+        const { notes } = await stepOn(node, { step: 'verify', workload }, context)
+        findings.push(...notes.map((reason) => ({ workload, node, outcome: 'bad', reason }) as const))
+      } catch (error) {
+        context.signal.throwIfAborted()
+        findings.push({ workload, node, outcome: 'not verified', reason: `its snapshots were not read: ${messageOf(error)}` })
+      }
+    }
+    return findings
+  }
+  const byNode = groupBy([...held, ...published.filter(({ node }) => unanswered.includes(node))], ({ node }) => node)
+  return (await Promise.all([...byNode].map(([node, own]) => verifyOn(node, new Set(own.map(({ workload }) => workload)))))).flat()
+}
+
 /** The node of the machine is told last, whether it has the snapshot or not, since that may be on its way there. */
 async function remove(
   snapshot: PlacedSnapshot,
@@ -193,7 +221,9 @@ async function take(
     .filter(({ isOfFormerDisks, node, problem }) => !isOfFormerDisks && problem === undefined && takesMore(node))
     .sort((one, other) => other.usedMs - one.usedMs)
   const node = parent?.node ?? from
-  const order = { step: 'take', workload, from, name, identity, description, parent: parent?.name } as const
+  // Orders that come together have all passed the count above, so the node counts again in their turns.
+  const mostThere = most - snapshots.filter(({ holders }) => !holders.includes(node)).length
+  const order = { step: 'take', workload, from, name, identity, description, parent: parent?.name, most: mostThere } as const
   const { notes } = await stepOn(node, order, context).catch((cause: unknown) => {
     // The causes speak of "it", and a silent node may have finished.
     if (!isDwcpError(cause) || context.signal.aborted || cause.code === 'ERR_CORE_NO_ANSWER') throw cause

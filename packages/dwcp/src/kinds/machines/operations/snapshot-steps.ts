@@ -32,6 +32,7 @@ type Step = { readonly workload: WorkloadId } & (
       readonly identity: string
       readonly description?: string | undefined
       readonly parent?: string | undefined
+      readonly most?: number | undefined
     }
   | { readonly step: 'restore'; readonly from: NodeId; readonly name: string }
   | {
@@ -42,6 +43,7 @@ type Step = { readonly workload: WorkloadId } & (
       readonly ports?: readonly string[] | undefined
     }
   | { readonly step: 'delete'; readonly name?: string | undefined; readonly takenMs?: number }
+  | { readonly step: 'verify' }
   | { readonly step: 'accept'; readonly from: NodeId; readonly files: readonly SnapshotFile[] }
 )
 
@@ -63,10 +65,11 @@ const Maybe = v.optional(v.string())
 const Subject = { workload: Name, from: Name }
 const File = v.object({ state: Name, name: Maybe, since: Maybe, sizeBytes: Count, usedMs: Count })
 const StepSchema = v.variant('step', [
-  v.object({ step: v.literal('take'), ...Subject, name: Name, identity: Name, description: Maybe, parent: Maybe }),
+  v.object({ step: v.literal('take'), ...Subject, name: Name, identity: Name, description: Maybe, parent: Maybe, most: v.optional(Count) }),
   v.object({ step: v.literal('restore'), ...Subject, name: Name }),
   v.object({ step: v.literal('clone'), ...Subject, as: Name, name: Maybe, ports: v.optional(v.array(v.string())) }),
   v.object({ step: v.literal('delete'), workload: Name, name: Maybe, takenMs: v.exactOptional(Count) }),
+  v.object({ step: v.literal('verify'), workload: Name }),
   v.object({ step: v.literal('accept'), ...Subject, files: v.array(File) }),
 ])
 const OutcomeSchema = v.object({ notes: v.array(v.string()), isRunning: v.optional(v.boolean()), kept: v.optional(v.array(v.string())) })
@@ -84,7 +87,7 @@ export const SNAPSHOT_PEER_OPERATIONS: Operations = {
   }),
 
   'snapshot-step': operation({
-    summary: 'Stores, accepts or deletes a snapshot on this node, or makes the disks of a machine or of a clone here.',
+    summary: 'Stores, accepts, verifies or deletes a snapshot on this node, or makes the disks of a machine or of a clone here.',
     right: 'deploy',
     args: v.object({ ticket: Name, order: StepSchema }),
     result: OutcomeSchema,
@@ -141,6 +144,7 @@ async function carryOut(order: Step, ticket: string, call: OperationContext): Pr
     if (order.step === 'restore') return await restore(order, work)
     if (order.step === 'clone') return await clone(order, work)
     if (order.step === 'accept') return await accept(order, work)
+    if (order.step === 'verify') return await verify(workload, work)
     const { snapshots } = storeOf(work)
     if (order.step === 'delete') return { notes: [(await snapshots.delete(workload, order.name, signal, order.takenMs)) ?? []].flat() }
     const read = <T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>): Promise<T> =>
@@ -151,6 +155,15 @@ async function carryOut(order: Step, ticket: string, call: OperationContext): Pr
     // Best effort: the next look follows soon.
     await call.fleet.snapshots.look().catch(() => undefined)
   }
+}
+
+/** Reads the snapshots of a machine now. Each note names a damaged one. */
+async function verify(workload: WorkloadId, work: Work): Promise<Outcome> {
+  const { snapshots } = storeOf(work)
+  if (snapshots.care === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', 'its driver verifies none')
+  await snapshots.care.verify(workload, async () => undefined, work.signal)
+  const all = await snapshots.list(workload)
+  return { notes: all.flatMap(({ name, problem }) => (problem === undefined ? [] : `the snapshot ${name} is damaged: ${problem}`)) }
 }
 
 /** Takes the snapshots of a machine from a node that it has left. */

@@ -81,8 +81,9 @@ export async function surveySnapshots(
     }),
   )
   signal.throwIfAborted()
-  const known = disks.known()
   const newest = disks.newest()
+  // A node that was silent at a deletion still has the former disks.
+  const known = [...newest, ...disks.known().filter(({ id }) => !newest.some((one) => one.id === id))]
   const rankOf = ({ node, problem, workload: id }: Snapshot & { readonly node: NodeId }): number =>
     problem !== undefined ? 2 : Number(!newest.some((one) => one.id === id && one.node === node))
   const ranked = lists.flat().sort((one, other) => rankOf(one) - rankOf(other))

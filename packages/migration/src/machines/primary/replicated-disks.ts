@@ -41,7 +41,6 @@ const MARK_TICKS = 20
 const LAST_WRITES_MS = 2_000
 /** How long a move, or a comparison that was ordered, waits for a keeper that is catching up. */
 const CATCH_UP_MS = 5_000
-/** How long a keeper may refuse a change in the lineage before it is made to catch up. */
 const TELL_MS = 30_000
 
 /** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all keepers have them. */
@@ -255,7 +254,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     if (demand !== undefined) drop().catch(() => undefined)
   }
 
-  /** Tells each keeper of a change in the lineage. One whose link ends gets the whole lineage with its next catch-up. */
+  /** Tells each keeper of a change in the lineage. One whose link ends, or that refuses for too long, gets all of it with its next catch-up. */
   async tell(question: object, signal: AbortSignal): Promise<void> {
     const tellOne = async ([name, { ending, token }]: [string, Link]): Promise<void> => {
       using over = new LinkedAbort(signal, ending.signal)

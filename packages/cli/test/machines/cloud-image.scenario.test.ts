@@ -1,4 +1,4 @@
-// A real cloud image under the commands of the guide and the README. It boots three times, and its guests may call no host.
+// A real cloud image under the commands of the guide and the README. It boots four times, and its guests may call no host.
 import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -83,4 +83,12 @@ test.runIf(hasQemu && canBuildCloudImage)('a cloud image works at the first try'
   const twin = await identityOf(twinPort)
   expect(twin).toEqual({ name: 'twin', id: db.id, keys: expect.arrayContaining([expect.stringMatching(/^AAAA/)]) })
   expect(twin.keys.filter((one) => db.keys.includes(one))).toEqual([])
+
+  // The reboot may end the session before the command has returned.
+  await ssh(twinPort, quote(GUIDE, /^sudo .*machine-id[^`]+/m)).catch((error: unknown) => expect(error).toMatchObject({ code: 255 }))
+  await booted('twin', 2)
+  const renewed = await identityOf(twinPort)
+  expect(renewed).toEqual({ ...twin, id: expect.stringMatching(/^[\da-f]{32}$/) })
+  expect(renewed.id).not.toBe(db.id)
+  await expect.poll(() => ssh(twinPort, 'findmnt /etc/machine-id || echo stored'), WAIT).toBe('stored\n')
 })

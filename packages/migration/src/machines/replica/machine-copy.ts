@@ -254,6 +254,8 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
         const mark = (await this.#settled())?.record.mark
         await this.#close()
         using _claim = this.#site.claim(this.#id)
+        // A restore may have put its disks there since the first look. The next try then leaves them alone.
+        await inspectOldCopy(this.#own, this.#id, undefined)
         await this.#aside.markAsCopy(mark)
         await rm(this.#journal, { force: true })
         await replace(this.#own, this.#aside)

@@ -96,7 +96,16 @@ export {
   whyNoFileName,
   withSlashes,
 } from './system/file-names.js'
-export { BUSY_CODES, isFileBusy, linkCommand, linkDirectory, RENAME_PAUSES_MS, renameOver, syncDirectory } from './system/files.js'
+export {
+  BUSY_CODES,
+  isFileBusy,
+  linkCommand,
+  linkDirectory,
+  makeDirectory,
+  RENAME_PAUSES_MS,
+  renameOver,
+  syncDirectory,
+} from './system/files.js'
 export { connectPrivately, controlPath } from './system/private-socket.js'
 export { endProcessTree } from './system/process-tree.js'
 export { isMarkAlive, markProcess, processorMsOf } from './system/processes.js'

@@ -1,8 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
-import { chmod, mkdir, readdir, rmdir } from 'node:fs/promises'
+import { chmod, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { checkObject, checkString, isSystemError, system } from '@dwcp/base'
+import { checkObject, checkString, isSystemError, makeDirectory, system } from '@dwcp/base'
 import { type Clock, isDwcpError, systemClock } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import * as v from 'valibot'
@@ -136,7 +136,7 @@ export function openRecordDirectory(directory: string, options: RecordOptions): 
  */
 export async function withLock<T>({ directory, disk, staged }: RecordDirectory, work: () => Promise<T>): Promise<T> {
   if (staged) return work()
-  const isNew = (await mkdir(directory, { recursive: true, mode: 0o700 })) !== undefined
+  const isNew = await makeDirectory(directory, 0o700)
   if (isNew) await chmod(directory, 0o700)
   checkDirectory(directory)
   try {

@@ -1,6 +1,6 @@
-import { type FileHandle, link, mkdir, open, readdir, rm } from 'node:fs/promises'
+import { type FileHandle, link, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { isSystemError, messageOf, replaceFile, SerialQueue, syncDirectory, writeAgain, writeAll } from '@dwcp/base'
+import { isSystemError, makeDirectory, messageOf, replaceFile, SerialQueue, syncDirectory, writeAgain, writeAll } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
 import { stateError } from '../errors.js'
 import { encodeFrames, encodeHeader, HEADER_BYTES, readRecords } from './record-file.js'
@@ -177,11 +177,8 @@ export class RecordLog {
   async #writeSnapshot(): Promise<void> {
     const records = this.#source.snapshot()
     await this.#closeFile()
-    if (this.#endOffset === undefined) {
-      const first = (await mkdir(this.#directory, { recursive: true })) ?? this.#directory
-      for (let made = this.#directory; made.length >= first.length && made !== dirname(made); made = dirname(made))
-        await syncDirectory(dirname(made))
-    }
+    // An earlier process may have made the directory, and ended before its sync.
+    if (this.#endOffset === undefined && !(await makeDirectory(this.#directory))) await syncDirectory(dirname(this.#directory))
     let endOffset = 0
     const write = async (file: FileHandle): Promise<void> => {
       endOffset = await writeFrames(file, HEADER_BYTES, records)

@@ -1,4 +1,5 @@
-import { open, rename, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, open, rename, symlink, writeFile } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { isSystemError } from '../error-text.js'
 import { system } from './system.js'
@@ -17,6 +18,23 @@ export async function syncDirectory(path: string): Promise<void> {
   } finally {
     await directory.close()
   }
+}
+
+/**
+ * Makes a directory and its missing parents, and puts their names on stable storage. Without that, a power failure may take all files in
+ * them, however well those were synced.
+ *
+ * @returns whether it is new
+ */
+export async function makeDirectory(path: string, mode = 0o777): Promise<boolean> {
+  const first = await mkdir(path, { recursive: true, mode })
+  if (first === undefined) return false
+  for (let made = resolve(path); made.length >= resolve(first).length && made !== dirname(made); made = dirname(made))
+    await syncDirectory(dirname(made)).catch((error: unknown) => {
+      // A user may be allowed to write to a directory, and not to open it.
+      if (!isSystemError(error, 'EACCES', 'EPERM')) throw error
+    })
+  return true
 }
 
 /** Whether an error may only mean that somebody has the file open, or is deleting it. Windows reports both as a lack of permission. */

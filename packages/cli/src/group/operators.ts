@@ -1,9 +1,9 @@
 // The protocol of a group, and the keys that sign orders for it under PBFT. Only the command that gives an order reads a private one.
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { messageOf, renameOver } from '@dwcp/base'
+import { makeDirectory, messageOf, renameOver } from '@dwcp/base'
 import type { NodeGroupOptions } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
@@ -88,7 +88,7 @@ export async function findSigner(flags: SigningFlags, operators: readonly string
 
 /** Nodes that start at the same time get the same pair, because only the first rename succeeds. */
 async function createPair(directory: string): Promise<void> {
-  await mkdir(dirname(directory), { recursive: true })
+  await makeDirectory(dirname(directory))
   const draft = await mkdtemp(`${directory}-`)
   try {
     const { privateKey, publicKey } = generateKeyPairSync('ed25519')

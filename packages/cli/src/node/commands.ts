@@ -1,7 +1,6 @@
-import { mkdir } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
-import { withoutUndefined } from '@dwcp/base'
+import { makeDirectory, withoutUndefined } from '@dwcp/base'
 import type { ImageSpec, NodeGroupOptions, NodeOptions, NodeRights } from '@dwcp/core'
 import type { Address, NetworkMode } from '@dwcp/interface'
 import { Option } from 'commander'
@@ -102,7 +101,7 @@ async function runImage(image: ImageSpec & { readonly image: Disposable }, flags
   const nodeId = checkNodeId(flags.nodeId ?? certified ?? hostNodeId(id))
   // An image needs no definition, and without --machines the node runs no others.
   const machines = flags.machines ?? resolve(flags.dir ?? stateDirectory(nodeId), 'definitions')
-  if (flags.machines === undefined) await mkdir(machines, { recursive: true, mode: 0o700 })
+  if (flags.machines === undefined) await makeDirectory(machines, 0o700)
   // A durable machine needs a group. A node that is alone makes one of its own, to which members can be added.
   const group = flags.group ?? (durable && !flags.join?.length ? [nodeId] : undefined)
   await startForeground({ ...flags, machines, nodeId, ...withoutUndefined({ group }) }, 0, undefined, (node, log, signal) =>

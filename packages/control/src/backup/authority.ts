@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
+import { checkObject, checkString, makeDirectory, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
 import { enroll, hasTrustStore, installBundle, openIdentity } from '@dwcp/core'
 import { adoptAuthority, type GroupSettings, updateGroupSettings } from '@dwcp/core/security'
 import { isDwcpError } from '@dwcp/interface'
@@ -125,7 +125,7 @@ async function writeIdentity(directory: string, files: Readonly<Record<string, s
   const isInPlace = !system().hasModes && existsSync(directory)
   const draft = isInPlace ? directory : `${resolve(directory)}.unfinished`
   if (!isInPlace) {
-    await mkdir(parent, { recursive: true })
+    await makeDirectory(parent)
     await rm(draft, { recursive: true, force: true })
     await mkdir(draft, { mode: 0o700 })
   }

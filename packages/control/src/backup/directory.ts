@@ -1,9 +1,20 @@
 // Backups in a plain directory. docs/wire/backup.md describes the files.
 import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rm, stat } from 'node:fs/promises'
+import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { asError, codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
+import {
+  asError,
+  codeOf,
+  ignoring,
+  isSystemError,
+  makeDirectory,
+  messageOf,
+  readFileLimited,
+  renameOver,
+  syncDirectory,
+  writeAll,
+} from '@dwcp/base'
 import type { BackupAccess } from '@dwcp/core'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
 import { isDwcpError, type StoredBytes } from '@dwcp/interface'
@@ -208,7 +219,7 @@ export class Draft implements AsyncDisposable {
   ): Promise<Draft> {
     const path = join(root, `.unfinished-${hash('sha256', writer).slice(0, 16)}`)
     await watch(rm(path, { recursive: true, force: true }))
-    await watch(mkdir(path, { recursive: true, mode: 0o700 })).catch((error: unknown) => {
+    await watch(makeDirectory(path, 0o700)).catch((error: unknown) => {
       // A missing drive of Windows gives an error that names another path. A link to a missing disk gives ENOTDIR.
       if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
       throw Object.assign(asError(error), { message: `${root} cannot be made: is its disk connected? (${messageOf(error)})` })

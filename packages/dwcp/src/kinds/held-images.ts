@@ -1,8 +1,8 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { access, mkdir, open, rm } from 'node:fs/promises'
+import { access, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { KeyedSerialQueue, renameOver } from '@dwcp/base'
+import { KeyedSerialQueue, makeDirectory, renameOver } from '@dwcp/base'
 import { type Clock, DwcpError, type WorkloadImage } from '@dwcp/interface'
 import { withDigest } from './image.js'
 import { appendPiece, writePieces } from './image-file.js'
@@ -122,7 +122,7 @@ export class HeldImages implements AsyncDisposable {
 
   async #prepare(): Promise<void> {
     await this.#cleared
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
+    await makeDirectory(this.#directory, 0o700)
   }
 
   async #begin(lengthBytes: number): Promise<Upload> {

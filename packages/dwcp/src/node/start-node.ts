@@ -1,7 +1,6 @@
-import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { completeLogger, disposable, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
+import { completeLogger, disposable, makeDirectory, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type NodeId, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration/host'
 import { createReputation } from '@dwcp/security/reputation'
@@ -120,7 +119,7 @@ async function openParts(
     declaredLabels: (one) => rules.declaredOf(one)?.nodeLabels,
   })
 
-  await mkdir(dataDirectory, { recursive: true })
+  await makeDirectory(dataDirectory)
   await requireOwnershipRecords(dataDirectory, options.group)
   // The journal is opened in a group too, since it locks the directory against other processes.
   const ownershipDirectory = join(dataDirectory, 'ownership')

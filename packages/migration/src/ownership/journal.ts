@@ -1,9 +1,10 @@
-import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
+import { type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import {
   checkString,
   disposeOnError,
   isSystemError,
+  makeDirectory,
   messageOf,
   readFileLimited,
   renameOver,
@@ -46,7 +47,7 @@ const DISK_FULL_CODES = ['ENOSPC', 'EDQUOT']
  */
 export async function openJournal(directory: string): Promise<Journal> {
   checkString('directory', directory)
-  await mkdir(directory, { recursive: true })
+  await makeDirectory(directory)
   const lock = await lockDirectory(directory, 'ERR_MIGRATION_JOURNAL_LOCKED')
   return disposeOnError(lock, () => openFile(join(directory, 'ownership.journal'), lock))
 }

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rm } from 'node:fs/promises'
+import { open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
+import { makeDirectory, replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
 import { moduleTraits } from '@dwcp/migration/host'
@@ -179,7 +179,7 @@ export class FormerStates implements Disposable {
   }
 
   async #write(path: string, state: FormerState, checkpoint: AsyncIterable<Uint8Array>): Promise<void> {
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
+    await makeDirectory(this.#directory, 0o700)
     await replaceFile(path, async (file) => {
       const head = Buffer.alloc(HEAD_BYTES, ' ')
       head.write(JSON.stringify(state))

@@ -1,7 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { mkdir } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { isSystemError, readFileLimited, replaceFile, SerialQueue, syncDirectory } from '@dwcp/base'
+import { isSystemError, makeDirectory, readFileLimited, replaceFile, SerialQueue } from '@dwcp/base'
 
 const KEY_BYTES = 32
 const LIMIT = { maxBytes: 1 << 20 }
@@ -58,6 +57,6 @@ export async function readPrivate(file: string): Promise<string | undefined> {
 }
 
 export async function writePrivate(file: string, text: string): Promise<void> {
-  if (await mkdir(dirname(file), { recursive: true, mode: 0o700 })) await syncDirectory(dirname(dirname(file)))
+  await makeDirectory(dirname(file), 0o700)
   await replaceFile(file, (handle) => handle.writeFile(text), { mode: 0o600 })
 }

@@ -7,18 +7,9 @@ import { dirname, join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { runInThisContext } from 'node:vm'
 import type { Plugin } from 'esbuild'
-import { simError } from '../errors.js'
 import type { Program } from '../system/process.js'
 import { OWN_GLOBALS } from '../system/pure.js'
-
-/** A change of one source file in the bundle, which leaves the checkout as it is. */
-export interface Edit {
-  /** Relative to the checkout, such as `packages/acp/src/open-kv.ts`. */
-  readonly file: string
-  /** A text that the file has exactly once. */
-  readonly from: string
-  readonly to: string
-}
+import { type Edit, placeOf } from './diff.js'
 
 export interface ProductOptions {
   /** An installed and built checkout. @defaultValue this one */
@@ -36,7 +27,7 @@ export interface Product extends Program {
 
 const checkoutOf = (folder: string): string => (existsSync(join(folder, 'pnpm-workspace.yaml')) ? folder : checkoutOf(dirname(folder)))
 
-const THIS_CHECKOUT = checkoutOf(dirname(fileURLToPath(import.meta.url)))
+export const THIS_CHECKOUT: string = checkoutOf(dirname(fileURLToPath(import.meta.url)))
 
 const CACHE = join(THIS_CHECKOUT, 'node_modules', '.cache', 'dwcp-sim')
 const INSTALLED = '/opt/dwcp/'
@@ -59,6 +50,10 @@ const HOOKS: readonly Edit[] = [
   ['packages/acp/src/wal/open-wal.ts', 'async function', 'openWal'],
   ['packages/dwcp/src/durable/keeper-options.ts', 'function', 'keeperOptions'],
   ['packages/migration/src/engine/migrator.ts', 'function', 'createMigrator'],
+  ['packages/acp/src/wire/message-codec.ts', 'function', 'encodeMessage'],
+  ['packages/acp/src/ownership/rules.ts', 'function', 'applyCommand'],
+  ['packages/acp/src/group/epochs/join-group.ts', 'async function', 'joinGroup'],
+  ['packages/migration/src/ownership/journal.ts', 'async function', 'openJournal'],
 ].map(([file = '', keyword, name]) => ({
   file,
   from: `export ${keyword} ${name}(`,
@@ -76,7 +71,7 @@ export async function loadProduct({ root = THIS_CHECKOUT, edits = [], isShared =
   if (kept === undefined || kept.stamp !== stampOf(kept.inputs)) {
     // An old release lacks some of these files.
     const hooks = HOOKS.filter((hook) => root === THIS_CHECKOUT || existsSync(join(root, hook.file)))
-    const [{ text, sources }, { shareCode }] = await Promise.all([bundle(root, [...hooks, ...edits]), import('./share-code.js')])
+    const [{ text, sources }, { shareCode }] = await Promise.all([bundle(root, [...edits, ...hooks]), import('./share-code.js')])
     const inputs = [...sources, ...['share-code.ts', 'load-product.ts'].map((name) => join(THIS_CHECKOUT, 'packages/sim/src/bundle', name))]
     keep(file, shareCode(text, isShared))
     keep(`${file}on`, JSON.stringify({ inputs, stamp: stampOf(inputs) }))
@@ -95,30 +90,12 @@ export async function loadProduct({ root = THIS_CHECKOUT, edits = [], isShared =
   }
 }
 
-/** Reads the hunks of a unified diff, as `git show -R COMMIT` prints it. Only those of the packages' sources count. */
-export function editsOf(diff: string): readonly Edit[] {
-  return diff.split(/^diff --git .*\n/m).flatMap((part) => {
-    const file = /^\+\+\+ \w\/(packages\/[\w-]+\/src\/.*(?<!\.test)\.ts)$/m.exec(part)?.[1]
-    const side = (hunk: string, sign: string): string =>
-      hunk
-        .split('\n')
-        .flatMap((line) => (line[0] === ' ' || line[0] === sign ? [`${line.slice(1)}\n`] : []))
-        .join('')
-    return file === undefined
-      ? []
-      : part
-          .split(/^@@ .*\n/m)
-          .slice(1)
-          .map((hunk) => ({ file, from: side(hunk, '-'), to: side(hunk, '+') }))
-  })
-}
-
 async function bundle(root: string, edits: readonly Edit[]): Promise<{ text: string; sources: readonly string[] }> {
   const edited = new Map<string, string>()
-  for (const { file, from, to } of edits) {
-    const parts = (edited.get(file) ?? readFileSync(join(root, file), 'utf8')).split(from)
-    if (parts.length !== 2) throw simError('ERR_SIM_EDIT', `${file} has this text ${parts.length - 1} times, and not once:\n${from}`)
-    edited.set(file, parts.join(to))
+  for (const edit of edits) {
+    const text = edited.get(edit.file) ?? readFileSync(join(root, edit.file), 'utf8')
+    const at = placeOf(edit, text)
+    edited.set(edit.file, text.slice(0, at) + edit.to + text.slice(at + edit.from.length))
   }
   const plugin: Plugin = {
     name: 'edits',

@@ -1,4 +1,5 @@
 // The applications of a run. Each has one client of `@dwcp/core`, and keeps calling each workload.
+import type { SeededRandom } from '../seeded-random.js'
 import { type Inside, Process } from '../system/process.js'
 import type { Fleet } from './fleet.js'
 import type { LedgerCall } from './ledger.js'
@@ -20,6 +21,7 @@ interface Core {
 
 interface Samples {
   readonly kv: {
+    put(key: string, value: Uint8Array): Uint8Array
     cas(key: string, expected: Uint8Array | undefined, value: Uint8Array): Uint8Array
     decode(reply: Uint8Array): { readonly status: string; readonly value: Uint8Array }
   }
@@ -37,22 +39,29 @@ export interface Caller {
   version: number | undefined
   lastError: string
   answers: number
+  /** Whether its application makes no calls at present. */
+  readonly isIdle: () => boolean
   /** Ends the present pause. */
   hurry(): void
 }
 
 const CALL = { timeoutMs: 20_000 }
+const OTHER_KEYS = 64
 const PAUSE_AFTER_ERROR_MS = 1000
 
 export class Application {
+  /** While it is set, it begins no call. */
+  isIdle = false
   readonly #fleet: Fleet
   readonly #host: NodeHost
   readonly #process: Process
+  readonly #random: SeededRandom
   #connected: Promise<{ readonly client: Client; readonly samples: Samples }> | undefined
 
   constructor(fleet: Fleet, host: NodeHost) {
     this.#fleet = fleet
     this.#host = host
+    this.#random = fleet.simulation.random.stream(`application ${host.name}`)
     // The timer keeps the process alive between its calls.
     const main = (inside: Inside): void => {
       Object(inside.globals.require('node:timers')).setInterval(() => undefined, 2 ** 30)
@@ -72,6 +81,7 @@ export class Application {
       version: undefined,
       lastError: 'it has not refused any call',
       answers: 0,
+      isIdle: () => this.isIdle,
       hurry: () => undefined,
     }
     const random = simulation.random.stream(`${caller.application} calls ${workload.id}`)
@@ -83,8 +93,8 @@ export class Application {
           caller.hurry = () => simulation.later(0, resolve)
           simulation.later(isAnswered ? 2 * random.unit() * (workload.options.pauseMs ?? 1000) : PAUSE_AFTER_ERROR_MS, resolve)
         })
-        isAnswered = this.#connected === undefined || !workload.isServing || (await this.#callOnce(caller, known))
-        if (!workload.isServing) caller.waitsSinceMs = undefined
+        isAnswered = this.#connected === undefined || this.isIdle || !workload.isServing || (await this.#callOnce(caller, known))
+        if (this.isIdle || !workload.isServing) caller.waitsSinceMs = undefined
       }
     }
     void repeat()
@@ -103,7 +113,7 @@ export class Application {
 
   /** @param known - The value of a program's key, as this application last saw it. */
   async #callOnce(caller: Caller, known: { value: string }): Promise<boolean> {
-    const { simulation, story } = this.#fleet
+    const { promises, simulation, story } = this.#fleet
     const { id, ledger } = caller.workload
     const startMs = simulation.nowMs
     const call = ledger.begin(caller.application)
@@ -121,6 +131,7 @@ export class Application {
     } catch (error) {
       simulation.fail('no answer is lost or doubled', `${id}: ${Object(error).message}`)
     }
+    if (call.isEntry) promises.answers(caller.workload, call.name, startMs)
     caller.workload.history.push({ atMs: simulation.nowMs, count: ledger.acknowledged })
     const waitedMs = simulation.nowMs - (caller.waitsSinceMs ?? startMs)
     if (waitedMs > 1000) story.tell(`${id} answers after ${(waitedMs / 1000).toFixed(1)} s`, caller.application)
@@ -140,6 +151,9 @@ export class Application {
       caller.version = version
       return () => call.answered(count, previous)
     }
+    // Otherwise each call would change the same pages, and a checkpoint that misses one would be mended by the next.
+    if (options.requestBytes && this.#random.chance(0.5))
+      await client.request(id, samples.kv.put(`other ${this.#random.below(OTHER_KEYS)}`, Buffer.alloc(4000, this.#random.below(256))), CALL)
     // The program is a key-value store, so the count and the last entry are one value, which a call swaps.
     const entryOf = (value: string): readonly [number, string] => [Number(value.split(' ')[0]), value.split(' ')[1] ?? '']
     const [count, previous] = entryOf(known.value)

@@ -1,8 +1,10 @@
 // What a run demands of the fleet, beside the answers that each workload's ledger judges.
+
 import type { Caller } from './application.js'
 import { storedCount } from './machine-driver.js'
 import { whyNotAtRest } from './moves.js'
-import type { NodeHost } from './node-host.js'
+import type { NodeHost, NodeView } from './node-host.js'
+import { UNDAMAGED } from './promises.js'
 import type { Run, Scene } from './run-state.js'
 
 /** The times that a run holds the product to, in virtual milliseconds. */
@@ -13,8 +15,10 @@ const LIMITS = {
   calmMs: 15_000,
   /** From the end of a split until a fleet is healthy without the hosts that are off. */
   healedMs: 180_000,
-  /** Until a workload with a replica answers although one host stays faulty. */
-  failoverMs: 60_000,
+  /** Until a workload with a replica answers although one host stays faulty: the 30 s for which a verdict may be put off, and 5 s. */
+  failoverMs: 35_000,
+  /** Until a healthy fleet reports no problem: the minute after which a snapshot that had no space is tried again, and 5 s. */
+  problemMs: 65_000,
   /** Until `dwcp fleet --check` fails for a workload that does not answer. */
   statusMs: 60_000,
 } as const
@@ -27,6 +31,8 @@ const WATCHED_MAX = 8
 /** The checks that a schedule can name as a step. */
 export const CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   settle: ({ run }) => settle(run),
+  /** Unlike `settle`, it lets the faults go on. */
+  'expect health': ({ run }) => expectHealth(run),
   'expect answers': ({ run }) => expectAnswers(run),
   'expect calm': ({ run }) => expectCalm(run),
   'expect a problem': ({ run, step: { says = '' } }) => expectProblem(run, says),
@@ -65,14 +71,34 @@ export async function settle(run: Run): Promise<void> {
     )
   }
   for (const { ledger } of run.workloads.values()) ledger.endLoss()
-  const sinceMs = simulation.nowMs
+  await expectHealth(run)
+  if (fleet.promises.isUndamaged) await verifyCopies(run)
+}
+
+/** A copy that could not be loaded would otherwise show only at a restart, and not even then if another one is good. */
+async function verifyCopies({ fleet, workloads }: Run): Promise<void> {
+  for (const workload of [...workloads.values()].filter(({ canFailOver, options }) => canFailOver && options.kind === 'program')) {
+    const { id } = workload
+    const verify = ({ operations }: NodeView): Promise<{ findings: unknown[] }> => operations.call('copies.verify', { workload: id })
+    const report = await workload
+      .owners()[0]
+      ?.on.call(verify)
+      .catch(() => undefined)
+    if (report?.findings.length)
+      throw fleet.simulation.fail(UNDAMAGED, `no fault has changed a file, and a copy of ${id} is bad: ${JSON.stringify(report.findings)}`)
+  }
+}
+
+async function expectHealth(run: Run): Promise<void> {
+  const { fleet } = run
+  const sinceMs = fleet.simulation.nowMs
   const unchecked = new Set(fleet.witnesses)
   await fleet.until(
     'all is healthy',
     LIMITS.healthyMs,
     async () => whyUnhealthy(run, fleet.nodes) ?? whySilent(run, sinceMs) ?? whyNoStore(run, unchecked),
   )
-  await fleet.until('no member reports a problem', LIMITS.statusMs, () => firstOf(fleet.witnesses, problemOf))
+  await fleet.until('no member reports a problem', LIMITS.problemMs, () => firstOf(fleet.witnesses, problemOf))
 }
 
 /** Demands that the hosts which are on heal by themselves, miss only those that are off, and then have no election and no failover. */
@@ -201,7 +227,9 @@ function whyUnhealthy(run: Run, nodes: readonly NodeHost[]): string | undefined 
 /** Names an application that has no answer to a call since that time, from the release that should run. */
 function whySilent({ callers }: Run, sinceMs: number): string | undefined {
   const isStale = ({ version, workload }: Caller): boolean => workload.isClass && !workload.isBusy && version !== workload.version
-  const waiting = callers.filter((caller) => caller.workload.isServing && (caller.answeredSinceMs < sinceMs || isStale(caller)))
+  const waiting = callers.filter(
+    (caller) => caller.workload.isServing && !caller.isIdle() && (caller.answeredSinceMs < sinceMs || isStale(caller)),
+  )
   for (const caller of waiting) caller.hurry()
   const [first] = waiting
   if (first === undefined) return undefined
@@ -220,9 +248,10 @@ export function whyNoStore({ fleet, keys }: Run, unchecked: Set<NodeHost>): Prom
       const store = await node.kv
       await store.put(key, 'value')
       const values = await Promise.all(confirmed.map((each) => store.get(each)))
-      return confirmed.find((_, index) => values[index] === undefined)
+      return confirmed.find((_, index) => values[index]?.version !== 1)
     })
-    if (lost !== undefined) fleet.simulation.fail('no answer is lost or doubled', `the store of ${member.name} lacks ${lost}`)
+    if (lost !== undefined)
+      fleet.simulation.fail('no answer is lost or doubled', `the store of ${member.name} lacks ${lost}, or has written it twice`)
     keys.push(key)
     unchecked.delete(member)
     return undefined

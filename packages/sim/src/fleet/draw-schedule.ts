@@ -3,10 +3,11 @@ import { SeededRandom } from '../seeded-random.js'
 import { FAULTS } from './faults.js'
 import { MOVE_PHASES } from './moves.js'
 import { OPERATIONS } from './operations.js'
-import type { FleetOptions, Schedule, Step, WorkloadKind, WorkloadOptions } from './schedule.js'
+import { EVENTS, type FleetOptions, type Schedule, type Step, type WorkloadKind, type WorkloadOptions } from './schedule.js'
+import { TIME_CHECKS } from './times.js'
 
 export interface DrawOptions {
-  /** @defaultValue drawn, by the weights of the plans */
+  /** @defaultValue the one whose turn it is */
   readonly plan?: string | undefined
   /** Whether some nodes run the last release. */
   readonly isMixed?: boolean
@@ -14,6 +15,7 @@ export interface DrawOptions {
 
 const STORM_MS = 25_000
 const SETTLE: Step = { do: 'settle' }
+const POWER_CUTS = ['power cut', 'power cut on two hosts', 'blackout']
 
 const faultsWith = (has: (fault: (typeof FAULTS)[string]) => boolean | undefined): readonly string[] =>
   Object.entries(FAULTS).flatMap(([name, fault]) => (has(fault) && !fault.isOfReplication ? [name] : []))
@@ -46,6 +48,12 @@ class Dice {
     const strength = this.random.below(11) / 10
     return { do: name, on, to, workload: this.name(this.workloads), strength, ...fields }
   }
+
+  /** A fault that comes right after an acknowledgement, often on the host that has given it. */
+  ambush(name: string, events: readonly NonNullable<Step['upon']>[], fields: Partial<Step> = {}): Step {
+    const upon = this.random.pick(events) ?? 'answer'
+    return this.step(name, { upon, afterMs: this.one(1, 2, this.ms(1, 50)), ...(this.random.chance(0.4) && { on: 'actor' }), ...fields })
+  }
 }
 
 /** Overlapping faults and operations. Often the next one comes at once, so that it meets what the last one has set off. */
@@ -57,7 +65,8 @@ function storm(dice: Dice, lengthMs = STORM_MS): readonly Step[] {
   for (let atMs = 0; atMs < lengthMs; ) {
     const name = dice.name(kinds)
     const afterMs = dice.random.chance(0.4) ? dice.ms(1, 1000) : dice.random.below(gapMs)
-    steps.push(dice.step(name, { afterMs, ...(name in FAULTS ? { forMs: dice.ms(100, 20_000) } : { inBackground: true }) }))
+    const fields = name in FAULTS ? { forMs: dice.ms(100, 20_000) } : { inBackground: true }
+    steps.push(name in FAULTS && dice.random.chance(0.3) ? dice.ambush(name, EVENTS, fields) : dice.step(name, { afterMs, ...fields }))
     atMs += afterMs
   }
   return [...steps, { ...SETTLE, afterMs: dice.ms(100, 15_000) }]
@@ -82,14 +91,126 @@ function lasting(dice: Dice): readonly Step[] {
 
 /** Many faults in quick succession, at the pace of heartbeats and take-overs. */
 function replication(dice: Dice): readonly Step[] {
-  const kinds = ['kill', 'power cut', 'freeze', 'full disk', 'failed sync', 'old copies', 'cut one way', 'cut replication', 'cut group']
-  const fault = (): Step => dice.step(dice.name(kinds), { afterMs: dice.one(5, 320, 1200, 3100), forMs: dice.ms(300, 6000) })
+  const kinds = [
+    'kill',
+    'freeze',
+    'full disk',
+    'failed sync',
+    'slow disk',
+    'old copies',
+    'cut one way',
+    'cut replication',
+    'cut group',
+    'mute',
+  ]
+  const fault = (): Step => {
+    const forMs = dice.ms(300, 6000)
+    const afterMs = dice.one(5, 320, 1200, 3100)
+    if (dice.random.chance(0.1)) return dice.step('move', { afterMs, inBackground: true })
+    if (dice.random.chance(0.1)) return dice.step(dice.one('late messages', 'isolate in the group'), { afterMs, forMs: 3 * forMs })
+    return dice.random.chance(0.15)
+      ? dice.ambush(dice.name(POWER_CUTS), EVENTS, { forMs })
+      : dice.step(dice.name(kinds), { afterMs, forMs })
+  }
   return [SETTLE, ...(dice.random.chance(0.7) ? [dice.step('unreliable messages')] : []), ...Array.from({ length: 30 }, fault)]
+}
+
+/** The group loses one leader after the other while its store is in use, so that logs differ and votes meet. */
+function elections(dice: Dice): readonly Step[] {
+  const kinds = ['isolate in the group', 'isolate in the group', 'kill', 'freeze', 'late messages', 'power cut']
+  const others = ['cut group', 'slow disk', 'lost disk', 'kill', 'power cut on two hosts']
+  const round = (): readonly Step[] => [
+    dice.step(dice.name(kinds), { on: 'leader', afterMs: dice.ms(500, 4000), forMs: dice.ms(1000, 5000) }),
+    ...(dice.random.chance(0.5) ? [dice.step(dice.name(others), { on: 'bystander', forMs: dice.ms(50, 3000) })] : []),
+    ...(dice.random.chance(0.7) ? [dice.ambush(dice.name(kinds), ['vote'], { afterMs: dice.ms(1, 100), forMs: dice.ms(50, 5000) })] : []),
+  ]
+  const noise = dice.random.chance(0.5) ? [dice.step('unreliable messages')] : []
+  return [SETTLE, dice.step('busy store'), ...noise, ...Array.from({ length: 12 }, round).flat()]
+}
+
+/** Each operation meets a fault at one of the moments at which it stores something. */
+function changes(dice: Dice): readonly Step[] {
+  const kinds = ['kill', 'cut replication', 'cut', 'full disk', 'slow disk', ...POWER_CUTS]
+  const round = (): readonly Step[] => [
+    dice.step(dice.one('move', 'move', 'upgrade', 'upgrade', 'stop and start', 'backup'), {
+      to: 'replica',
+      afterMs: 1000,
+      inBackground: true,
+    }),
+    dice.ambush(dice.name(kinds), ['checkpoint', 'checkpoint', 'order'], {
+      on: dice.one('owner', 'replica', 'replica'),
+      forMs: dice.ms(300, 5000),
+    }),
+    { ...SETTLE, afterMs: dice.ms(1000, 5000) },
+  ]
+  return [SETTLE, ...Array.from({ length: 7 }, round).flat()]
+}
+
+/** Hosts fail again while they recover, and no call hides what that has left behind. */
+function relapses(dice: Dice): readonly Step[] {
+  const crash = (fields: Partial<Step> = {}): Step =>
+    dice.step(dice.name(['kill', ...POWER_CUTS]), { on: 'owner', to: 'replica', forMs: dice.ms(50, 1000), ...fields })
+  const round = (): readonly Step[] => [
+    { do: 'idle clients', strength: 1, upon: 'answer' },
+    crash(),
+    ...Array.from({ length: dice.one(1, 1, 2) }, () => crash({ upon: 'order', on: 'actor', afterMs: dice.ms(100, 1500) })),
+    dice.step(dice.one('backup', 'move', 'stop and start', 'drain'), { afterMs: 5000 }),
+    { ...SETTLE, afterMs: 1000 },
+  ]
+  return [SETTLE, ...round(), ...round(), ...round()]
+}
+
+/** Backups are taken during faults, and the last one that has succeeded must have all that was answered before it. */
+function backups(dice: Dice): readonly Step[] {
+  const round = (): readonly Step[] => [
+    dice.step(dice.one('full disk', 'full disk', 'failed sync', 'slow disk', 'cut', 'kill'), {
+      on: 'owner',
+      afterMs: 2000,
+      forMs: dice.ms(1000, 8000),
+    }),
+    dice.step('backup', { afterMs: dice.ms(1, 1000) }),
+    ...(dice.random.chance(0.3) ? [dice.ambush('blackout', ['command'], { forMs: 500 })] : []),
+    SETTLE,
+    dice.step('restore the last backup'),
+    SETTLE,
+  ]
+  return [SETTLE, ...round(), ...round(), ...round(), dice.step('backup'), dice.step('lose the site', { afterMs: 1000 })]
+}
+
+/** Whatever has happened before, a healthy fleet keeps its times. */
+function times(dice: Dice): readonly Step[] {
+  const past = (): Step =>
+    dice.step(dice.one('isolate', 'split', 'freeze', 'kill'), { on: dice.one('leader', 'owner'), forMs: dice.ms(500, 8000) })
+  const timed = (): readonly Step[] => {
+    const before = dice.random.chance(0.5) ? [past()] : []
+    return [...before, { ...SETTLE, afterMs: before[0]?.forMs ?? 0 }, dice.step(dice.name(Object.keys(TIME_CHECKS)), { afterMs: 2000 })]
+  }
+  return [SETTLE, ...timed(), ...timed(), ...timed()]
+}
+
+/** An application makes no call for minutes, while one host after the other gets a new address. */
+function neglect(dice: Dice, { nodes }: FleetOptions): readonly Step[] {
+  const change = (index: number): readonly Step[] => [
+    { do: 'change the address', on: `n${index}`, afterMs: dice.ms(15_000, 45_000) },
+    { do: 'expect health' },
+  ]
+  return [SETTLE, { do: 'idle clients' }, ...Array.from({ length: nodes }, (_, index) => change(index)).flat()]
 }
 
 /** Programs move to and fro, and most moves meet a fault in one of their phases. A program that is not durable may be lost by that. */
 function moves(dice: Dice, { members, nodes }: FleetOptions): readonly Step[] {
-  const kinds = ['cancel the move', 'cut', 'cut one way', 'isolate', 'freeze', 'full disk', 'kill', 'power cut', 'power cut in a sync']
+  const kinds = [
+    'cancel the move',
+    'cut',
+    'cut one way',
+    'isolate',
+    'freeze',
+    'full disk',
+    'kill',
+    'power cut',
+    'power cut in a sync',
+    'late messages',
+  ]
   const node = (): string => `n${dice.random.below(nodes)}`
   const move = (workload: string): readonly Step[] => {
     const target = node()
@@ -137,6 +258,7 @@ function operator(dice: Dice, starts: readonly Step[]): readonly Step[] {
     loss('recover'),
     loss('recover after a cut'),
     () => [step('backup'), step('wipe'), step('expect losses to stay')],
+    () => [step('backup'), step('wipe two hosts'), step('expect losses to stay')],
     () => [step('mistype'), step(dice.name(['restore', 'add a member', 'remove a member', ...operationsFor('any time')]))],
     () => [step('expect a true drain')],
     () => [
@@ -153,20 +275,22 @@ function operator(dice: Dice, starts: readonly Step[]): readonly Step[] {
 interface Plan {
   /** Set if the last release does not keep the rules that it checks. */
   readonly needsToday?: boolean
-  /** With 0 it is drawn only by its name. */
+  /** How many seeds of each round get it. */
   readonly weight: number
   /** Set if its own steps start the workloads. */
   readonly startsItself?: boolean
   /** The steps that follow the start of the workloads. */
   readonly draw: (dice: Dice, starts: readonly Step[], fleet: FleetOptions) => readonly Step[]
+  /** The kinds of its first workloads. */
+  readonly kinds?: readonly WorkloadKind[]
   /** What it needs otherwise than it was drawn. */
   readonly fleet?: (dice: Dice) => Partial<FleetOptions>
   readonly workload?: (dice: Dice) => Partial<WorkloadOptions>
 }
 
 export const PLANS: Readonly<Record<string, Plan>> = {
-  storm: { weight: 8, draw: (dice) => [...(dice.random.chance(0.7) ? [SETTLE] : []), ...storm(dice)] },
-  lasting: { weight: 6, draw: (dice) => [SETTLE, ...lasting(dice), ...lasting(dice)] },
+  storm: { weight: 4, draw: (dice) => [...(dice.random.chance(0.7) ? [SETTLE] : []), ...storm(dice)] },
+  lasting: { weight: 3, draw: (dice) => [SETTLE, ...lasting(dice), ...lasting(dice)] },
   // Two hosts fail for so long that the status must say so.
   outage: {
     weight: 1,
@@ -189,11 +313,11 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     },
   },
   runbook: {
-    weight: 4,
+    weight: 2,
     draw: (dice) => [SETTLE, dice.step(dice.name(operationsFor('healthy'))), SETTLE, ...storm(dice, STORM_MS / 3)],
   },
   operator: {
-    weight: 4,
+    weight: 3,
     needsToday: true,
     draw: operator,
     fleet: (dice) => ({ identities: dice.random.chance(0.7) }),
@@ -202,29 +326,48 @@ export const PLANS: Readonly<Record<string, Plan>> = {
   replication: {
     weight: 4,
     draw: replication,
+    kinds: ['program'],
     fleet: (dice) => (dice.random.chance(0.3) ? { sleepAfterMs: 2000 } : {}),
     workload: (dice) => ({
       isDeclared: false,
+      pauseMs: dice.one(300, 1000, 3000),
       durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') },
     }),
   },
+  elections: { weight: 3, draw: elections, fleet: (dice) => ({ snapshotEntries: dice.one(8, 8, 32) }) },
+  changes: { weight: 2, draw: changes, kinds: ['program', 'class'] },
+  relapses: { weight: 2, draw: relapses, kinds: ['program'], fleet: () => ({ sleepAfterMs: 2000 }), workload: () => ({ pauseMs: 6000 }) },
+  backups: { weight: 2, needsToday: true, draw: backups, kinds: ['program'], fleet: () => ({ identities: false }) },
+  times: {
+    weight: 2,
+    needsToday: true,
+    draw: times,
+    workload: (dice) => (dice.random.chance(0.4) ? { isDeclared: false, durable: { takeOverMs: dice.one(500, 1500, 6000) } } : {}),
+  },
+  neglect: { weight: 1, needsToday: true, draw: (dice, _, fleet) => neglect(dice, fleet), fleet: () => ({ nodes: 3 }) },
   moves: {
-    weight: 0,
+    weight: 2,
+    needsToday: true,
     startsItself: true,
     draw: (dice, _, fleet) => moves(dice, fleet),
-    fleet: (dice) => ({ nodes: 3, identities: false, ...(dice.random.chance(0.7) && { members: 0 }) }),
+    fleet: (dice) => ({ nodes: 3, identities: false, ...(dice.random.chance(0.5) && { members: 0 }) }),
   },
 }
 
 export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOptions = {}): Schedule {
   const dice = new Dice(seed)
   const plans = Object.entries(PLANS).filter(([, { needsToday }]) => !(isMixed && needsToday))
-  const drawn = dice.name(plans.flatMap(([name, { weight }]) => Array.from({ length: weight }, () => name)))
-  const { draw, fleet: fleetOf, startsItself, workload: workloadOf } = PLANS[plan ?? drawn] ?? {}
+  // The plans take turns, so that any run of seeds has its share of each.
+  const turns = plans.flatMap(([name, { weight }], order) =>
+    Array.from({ length: weight }, (_, index) => ({ name, at: (index + order / plans.length) / weight })),
+  )
+  const drawn = turns.toSorted((one, other) => one.at - other.at)[seed % turns.length]?.name ?? ''
+  const { draw, fleet: fleetOf, kinds = [], startsItself, workload: workloadOf } = PLANS[plan ?? drawn] ?? {}
   if (draw === undefined) throw new RangeError(`there is no plan "${plan}", but ${Object.keys(PLANS).join(', ')}`)
+  const side = dice.one(0, 1)
   const nodes = dice.one(3, 3, 3, 3, 4, 5)
   const names = Array.from({ length: nodes }, (_, index) => `n${index}`)
-  const released = isMixed ? names.filter((_, index) => index % 2 === seed % 2) : []
+  const released = isMixed ? names.filter((_, index) => index % 2 === side) : []
   const fleet: FleetOptions = {
     nodes,
     ...(isMixed && { released }),
@@ -234,20 +377,14 @@ export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOption
     ...(dice.random.chance(0.4) && { sleepAfterMs: 2000 }),
     ...fleetOf?.(dice),
   }
-  dice.workloads = dice.one(['a'], ['a'], ['a', 'b'])
-  const starts = dice.workloads.map((workload): Step => {
+  dice.workloads = kinds.length > 1 ? ['a', 'b'] : dice.one(['a'], ['a'], ['a', 'b'])
+  const starts = dice.workloads.map((workload, index): Step => {
     // A class costs several times as much as the rest of a run.
-    const kind: WorkloadKind = dice.one(
-      'program',
-      'program',
-      'program',
-      'machine',
-      'machine',
-      dice.one('class', 'class', 'sleeping objects'),
-    )
-    const isDeclared = kind !== 'machine' && dice.random.chance(0.5)
-    const logBytes = kind === 'program' && !isDeclared && dice.random.chance(0.5) && { logBytes: 1 << 16 }
+    const kind: WorkloadKind =
+      kinds[index] ?? dice.one('program', 'program', 'program', 'machine', 'machine', dice.one('class', 'class', 'sleeping objects'))
+    const isDeclared = kind !== 'machine' && dice.random.chance(kind === 'program' ? 0.3 : 0.5)
     const requestBytes = kind === 'program' && dice.random.chance(0.5) && { requestBytes: 10_000 }
+    const logBytes = kind === 'program' && !isDeclared && dice.random.chance(0.7) && { logBytes: requestBytes ? 1 << 16 : 1 << 10 }
     const as = {
       kind,
       replicas: dice.one(1, 1, 2),
@@ -259,10 +396,13 @@ export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOption
     }
     return { do: 'start', workload, as, inBackground: true }
   })
-  const upgrades = dice.random.chance(0.5) ? released.flatMap((on) => [{ do: 'upgrade a node', on }, SETTLE]) : []
+  // A node goes back in the middle of the upgrade, with what today's code has stored.
+  const back = isMixed && dice.random.chance(0.5) ? names.filter((name) => !released.includes(name)).slice(0, 1) : []
+  const downgrades = back.flatMap((on) => [SETTLE, { do: 'downgrade a node', on }, SETTLE])
+  const upgrades = dice.random.chance(0.5) ? [...released, ...back].flatMap((on) => [{ do: 'upgrade a node', on }, SETTLE]) : []
   return {
     about: `seed ${seed}, ${plan ?? drawn}`,
-    fleet,
-    steps: [SETTLE, ...(startsItself ? [] : starts), ...draw(dice, starts, fleet), ...upgrades],
+    fleet: { ...(dice.random.chance(0.5) && { snapshotEntries: dice.one(8, 32) }), ...fleet },
+    steps: [SETTLE, ...(startsItself ? [] : starts), ...draw(dice, starts, fleet), ...downgrades, ...upgrades],
   }
 }

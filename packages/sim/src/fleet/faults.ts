@@ -4,6 +4,7 @@ import type { Impairment } from '../system/network.js'
 import type { NodeHost } from './node-host.js'
 import type { MessageFault, Protocol } from './replication-tap.js'
 import type { Scene } from './run-state.js'
+import { useStore } from './store-users.js'
 
 /** Begins a fault, and returns what ends it. */
 type Begin = (scene: Scene) => () => unknown
@@ -14,8 +15,6 @@ export interface Fault {
   readonly isSurvivable?: boolean
   /** Set if it may destroy a copy, so that only a healthy fleet is sure to survive it. */
   readonly isDestructive?: boolean
-  /** Set if the last release is known not to survive it, so that its nodes are spared. */
-  readonly sparesReleased?: boolean
   /** Set if only the plans that name it draw it. */
   readonly isOfReplication?: boolean
 }
@@ -65,6 +64,12 @@ const cutOf = (cut: Protocol): Fault => ({
   begin: ({ on, to }) => disturb([on], (name, protocol) => (name === to.name && protocol === cut ? [] : undefined)),
 })
 
+/** @returns the function that switches them on again, each in its own time. */
+function cutPower({ fleet }: Scene, nodes: readonly NodeHost[]): () => Promise<unknown> {
+  const ends = nodes.map((node) => node.cutPower())
+  return () => Promise.all(ends.map((switchOn) => fleet.simulation.sleep(3000 * fleet.random.unit()).then(switchOn)))
+}
+
 export const FAULTS: Readonly<Record<string, Fault>> = {
   kill: { isSurvivable: true, begin: ({ on }) => on.stop('SIGKILL') },
   'shut down': {
@@ -90,12 +95,16 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       return () => (end(), switchOn?.())
     },
   },
-  blackout: {
-    begin({ fleet }) {
-      const ends = fleet.nodes.map((node) => node.cutPower())
-      return () => Promise.all(ends.map((switchOn) => fleet.simulation.sleep(3000 * fleet.random.unit()).then(switchOn)))
+  'power cut on two hosts': { begin: (scene) => cutPower(scene, [scene.on, scene.to]) },
+  blackout: { begin: (scene) => cutPower(scene, scene.fleet.nodes) },
+  /** One application makes no calls, or with the full strength none does. */
+  'idle clients': {
+    begin({ run: { applications }, step }) {
+      const ends = applications.slice(step.strength === 1 ? 0 : -1).map((application) => set(application, 'isIdle', true))
+      return () => ends.forEach((end) => end())
     },
   },
+  'busy store': { begin: useStore },
   freeze: { isSurvivable: true, begin: ({ on: { host } }) => ((host.isFrozen = true), () => host.thaw()) },
   overload: { begin: ({ between, on }) => set(on.host, 'hogs', between(4, 400)) },
   /** Its processes run for a moment, and then wait for a core again, for 0.15 to 3 s on average. */
@@ -154,7 +163,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'hung writes': { isSurvivable: true, begin: (scene) => hang(scene, 'writes') },
   'slow disk': { begin: ({ between, on }) => set(on.host.disk, 'syncMs', between(20, 900)) },
   'full disk': {
-    sparesReleased: true,
     isSurvivable: true,
     begin({ between, on: { host } }) {
       const { capacityPages } = host.disk
@@ -165,7 +173,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
   },
   'failed sync': {
-    sparesReleased: true,
     isSurvivable: true,
     begin({ between, on, step }) {
       on.host.disk.failingFiles = step.files === undefined ? undefined : new RegExp(step.files)
@@ -179,6 +186,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     begin({ fleet, on, step: { files } }) {
       const file = on.host.disk.rot(new RegExp(files ?? '/(consensus|durable)/(?!lock)'))
       if (file === undefined && files !== undefined) throw fleet.simulation.fail('schedule', `no file of ${on.name} matches ${files}`)
+      on.logs.distrust()
       fleet.story.tell(`a bit flips in ${file ?? 'no file'}`)
       return () => undefined
     },
@@ -201,6 +209,32 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
   },
 
+  /** It spares a host that owns a workload, and all once one has lost data. */
+  'lost disk': {
+    isOfReplication: true,
+    begin({ fleet, on, run }) {
+      const isSafe = [...run.workloads.keys()].every((id) => fleet.promises.keepersOf(id)[0] !== on)
+      return isSafe && !fleet.nodes.some(({ hasGoneBack }) => hasGoneBack) ? on.erase() : () => undefined
+    },
+  },
+
+  /** Unlike a link, which TCP probes ever more seldom, it is back at once. */
+  'isolate in the group': {
+    isOfReplication: true,
+    begin(scene) {
+      const ends = [
+        disturb([scene.on], (_, protocol) => (protocol === 'group' ? [] : undefined)),
+        disturb(othersOf(scene), (name, protocol) => (name === scene.on.name && protocol === 'group' ? [] : undefined)),
+      ]
+      return () => ends.forEach((end) => end())
+    },
+  },
+  /** What the host says to its group takes seconds, and comes in any order. */
+  'late messages': {
+    isOfReplication: true,
+    begin: ({ between, fleet, on }) =>
+      disturb([on], (_, protocol) => (protocol === 'group' ? [between(4000, 30_000) * (0.3 + 0.7 * fleet.random.unit())] : undefined)),
+  },
   'cut replication': cutOf('replication'),
   'cut group': cutOf('group'),
   'unreliable messages': {

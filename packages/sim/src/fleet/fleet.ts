@@ -3,6 +3,7 @@ import type { SeededRandom } from '../seeded-random.js'
 import { Network } from '../system/network.js'
 import type { Simulation } from '../system/simulation.js'
 import { type HostParts, NodeHost, type NodeView, type Outcome, type WorkloadView } from './node-host.js'
+import { Promises } from './promises.js'
 import type { FleetOptions, Schedule } from './schedule.js'
 import type { Story } from './story.js'
 
@@ -14,6 +15,8 @@ export interface Products {
 
 /** What the nodes say of each workload, by its name. */
 export type Views = ReadonlyMap<string, readonly (WorkloadView & { readonly on: NodeHost })[]>
+
+export type WhyNot = () => string | false | undefined | Promise<string | undefined>
 
 const IDENTITY = '--identity identity'
 const POLL_MS = 500
@@ -31,18 +34,22 @@ export class Fleet {
   readonly options: FleetOptions
   readonly products: Products
   readonly random: SeededRandom
+  readonly promises: Promises
   /** The hosts whose nodes belong to the fleet. One that was given up is no longer among them. */
   readonly nodes: NodeHost[] = []
   /** The hosts that are off for good, each with the members that it has known. */
   readonly givenUp: { readonly node: NodeHost; readonly peers: readonly NodeHost[]; readonly switchOn: () => Promise<void> }[] = []
   /** The hosts on which clients run. */
   readonly applications: readonly NodeHost[]
+  /** Set during a recovery, in which the group has a single voter for a while. */
+  isRecovering = false
   /** Called when the process of a node ends, while that can still be read. */
   onEnd: ((on: NodeHost) => void) | undefined
   readonly #parts: HostParts
   #named = 0
 
-  constructor(simulation: Simulation, story: Story, { fleet: options, steps }: Schedule, products: Products) {
+  /** @param checksPromises - Leave it off for a test that changes files itself, or forms several groups. */
+  constructor(simulation: Simulation, story: Story, { fleet: options, steps }: Schedule, products: Products, checksPromises = false) {
     this.simulation = simulation
     this.network = new Network(simulation)
     this.story = story
@@ -50,7 +57,8 @@ export class Fleet {
     this.products = products
     this.random = simulation.random.stream('fleet')
     const hasMachines = steps.some(({ as }) => as?.kind === 'machine')
-    this.#parts = { network: this.network, story, options, hasMachines, onEnd: (on) => this.onEnd?.(on) }
+    this.promises = new Promises(this, checksPromises)
+    this.#parts = { network: this.network, story, options, hasMachines, promises: this.promises, onEnd: (on) => this.onEnd?.(on) }
     while (this.nodes.length < options.nodes) this.newHost().isMember = this.nodes.length <= (options.members ?? options.nodes)
     this.applications = APPLICATIONS.map((name) => new NodeHost(this.#parts, name, products.today))
   }
@@ -161,13 +169,13 @@ export class Fleet {
   }
 
   /** Waits until `whyNot` names no reason, and fails the run with that reason if it takes longer than `limitMs`. */
-  async until(what: string, limitMs: number, whyNot: () => string | false | undefined | Promise<string | undefined>): Promise<void> {
+  async until(what: string, limitMs: number, whyNot: WhyNot, pollMs: number = POLL_MS): Promise<void> {
     const { simulation } = this
     const startMs = simulation.nowMs
     for (let why = await whyNot(); why; why = await whyNot()) {
       if (simulation.nowMs - startMs >= limitMs)
         throw simulation.fail(what, `it is not true after ${limitMs / 1000} s that ${what}: ${why}`)
-      await simulation.sleep(POLL_MS)
+      await simulation.sleep(pollMs)
     }
     this.story.tell(`${what} after ${((simulation.nowMs - startMs) / 1000).toFixed(1)} s`)
   }

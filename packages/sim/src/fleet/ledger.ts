@@ -1,6 +1,8 @@
 /** One call that appends its name to the workload's list. */
 export interface LedgerCall {
   readonly name: string
+  /** Set once it is answered. */
+  isEntry: boolean
   /** Notes that the workload had `count` entries at some time since this call began, and that the last one was `last`. */
   saw(count: number, last: string): void
   /** Notes that this call became entry `count`, behind `previous`. */
@@ -38,7 +40,13 @@ export class Ledger {
       if (!isExcused && count > 0) this.#note(count, last)
       if (number > this.#excusedCalls) this.acknowledged = Math.max(this.acknowledged, count)
     }
-    return { name, saw, answered: (count, previous) => (saw(count - 1, previous), saw(count, name)) }
+    const answered = (count: number, previous: string): void => {
+      saw(count - 1, previous)
+      saw(count, name)
+      call.isEntry = true
+    }
+    const call = { name, isEntry: false, saw, answered }
+    return call
   }
 
   /** Call this when a command has said that all but the first `kept` entries may be lost. That holds until `endLoss`. */

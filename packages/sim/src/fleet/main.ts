@@ -3,9 +3,11 @@ import { randomInt } from 'node:crypto'
 import { readFileSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { inspect, parseArgs } from 'node:util'
-import { editsOf, loadProduct } from '../bundle/load-product.js'
+import { editsOf } from '../bundle/diff.js'
+import { loadProduct } from '../bundle/load-product.js'
 import { drawSchedule, PLANS } from './draw-schedule.js'
 import { largeFleet } from './large-fleet.js'
+import { findBugs, readBugs, type Search, tableOf } from './planted-bugs.js'
 import { readSchedule } from './read-schedule.js'
 import { type RunReport, runSchedule, STEP_NAMES } from './run-schedule.js'
 import { printSchedule, type Schedule } from './schedule.js'
@@ -16,6 +18,8 @@ import { watchForLoops } from './watchdog.js'
 const STUCK_SECONDS = 30
 /** The exit code of a mistake in the command or in its files. A run that fails gives 1. */
 const MISTAKE = 2
+/** A planted bug that so many seeds do not find counts as missed. */
+const PLANTED_SEEDS = 100
 
 const HELP = `Usage: npm run simulate -- [SEED] [options]
 
@@ -33,6 +37,7 @@ Runs whole nodes in virtual time. Without SEED it draws one. A failure prints it
   --trace           print each message, write and sync too
   --checkout DIR    simulate another built checkout
   --patch FILE      apply a diff to the bundle, such as that of "git show -R COMMIT"
+  --planted PATH    run up to ${PLANTED_SEEDS} seeds for each bug in this diff or folder of diffs, and say which finds it first
   --released DIR    let some nodes run this built checkout of an earlier release
 
 The steps of a schedule:
@@ -50,7 +55,7 @@ const text = { type: 'string' } as const
 const flag = { type: 'boolean' } as const
 const OPTIONS = {
   ...{ seeds: text, seconds: text, plan: text, schedule: text, nodes: text, classes: text, checkout: text, patch: text, released: text },
-  ...{ print: flag, shrink: flag, story: flag, trace: flag, help: flag },
+  ...{ planted: text, print: flag, shrink: flag, story: flag, trace: flag, help: flag },
 }
 const { positionals, values } = await Promise.resolve()
   .then(() => parseArgs({ allowPositionals: true, options: OPTIONS }))
@@ -83,7 +88,8 @@ async function simulate(): Promise<number> {
   if (other !== undefined) throw new RangeError(`give --${one} or --${other}, not both`)
   if (values.classes !== undefined && values.nodes === undefined) throw new RangeError('--classes needs --nodes')
   const first = countOf('SEED', positionals[0], randomInt(2 ** 24), 0)
-  const seeds = countOf('--seeds', values.seeds, values.seconds === undefined ? 1 : Number.POSITIVE_INFINITY)
+  const unlimited = values.seconds === undefined ? 1 : Number.POSITIVE_INFINITY
+  const seeds = countOf('--seeds', values.seeds, values.planted === undefined ? unlimited : PLANTED_SEEDS)
   const endMs = performance.now() + 1000 * countOf('--seconds', values.seconds, Number.POSITIVE_INFINITY)
   const nodes = countOf('--nodes', values.nodes, 0, 3)
   const large = nodes > 0 ? largeFleet(nodes, countOf('--classes', values.classes, 2 * nodes)) : undefined
@@ -93,6 +99,7 @@ async function simulate(): Promise<number> {
     throw new RangeError('the schedule has nodes of an earlier release: give its checkout with --released')
   if (values.print) return (print(printSchedule(scheduleOf(first)).trimEnd()), 0)
   if (positionals.length === 0) note(`the seed is ${first}`)
+  if (values.planted !== undefined) return measure(values.planted, { first, seeds, scheduleOf, goOn: () => performance.now() < endMs })
   const edits = values.patch === undefined ? [] : editsOf(readFileSync(pathOf(values.patch), 'utf8'))
   if (values.patch !== undefined && edits.length === 0) throw new RangeError(`${values.patch} changes no source of a package`)
   const products = {
@@ -136,6 +143,21 @@ async function simulate(): Promise<number> {
       `${seed - first} seeds, ${each} processor seconds each, ${failed.length} failed${failed.length > 0 ? `: ${failed.join(' ')}` : ''}`,
     )
   return failed.length > 0 ? 1 : 0
+}
+
+async function measure(path: string, search: Omit<Search, 'onRun' | 'note'>): Promise<number> {
+  const other = (['checkout', 'patch', 'released', 'shrink', 'story', 'trace'] as const).find((name) => values[name] !== undefined)
+  if (other !== undefined) throw new RangeError(`give --planted or --${other}, not both`)
+  const bugs = readBugs(pathOf(path))
+  let run = ''
+  watchForLoops(STUCK_SECONDS, (stack) => {
+    print(`${run}: FAILED: one event has taken ${STUCK_SECONDS} processor s, and is here:\n${stack}`)
+    process.exit(1)
+  })
+  const result = await findBugs(bugs, { ...search, note, onRun: (what) => (run = what) })
+  print(tableOf(bugs, result))
+  print(`${Math.round(processorSeconds())} processor seconds`)
+  return result.findings.size === bugs.length && result.failedSeeds.length === 0 ? 0 : 1
 }
 
 function summaryOf(seed: number, { about = '' }: Schedule, report: RunReport, seconds: number): string {

@@ -1,10 +1,12 @@
 import type { DurableOwnership, HostingDriver } from '@dwcp/interface'
 import type { Product } from '../bundle/load-product.js'
+import { StoredLogs } from '../rules/stored-logs.js'
 import { HOME } from '../system/file-table.js'
 import type { Host } from '../system/host.js'
 import type { Network } from '../system/network.js'
 import { type Inside, Process } from '../system/process.js'
 import { type Hypervisor, machineDriver } from './machine-driver.js'
+import type { Promises } from './promises.js'
 import { type KeeperParts, type MessageFault, OF_KEEPERS, OF_MOVES, tapMessages } from './replication-tap.js'
 import type { FleetOptions } from './schedule.js'
 import type { Story } from './story.js'
@@ -29,7 +31,10 @@ export interface NodeView {
       readonly newcomers: readonly string[]
     }
   }
-  readonly kv: Promise<{ put(key: string, value: string): Promise<unknown>; get(key: string): Promise<unknown> }>
+  readonly kv: Promise<{
+    put(key: string, value: string): Promise<unknown>
+    get(key: string): Promise<{ readonly version: number } | undefined>
+  }>
   readonly operations: { call<Result = FleetView>(name: string, args?: object, options?: object): Promise<Result> }
 }
 
@@ -53,6 +58,7 @@ export interface WorkloadView {
     readonly condition: string
     readonly keepers: readonly string[]
     readonly wanted: number
+    readonly isAsleep?: boolean
     readonly waitsForKeeper?: boolean
   }
 }
@@ -70,6 +76,7 @@ export interface HostParts {
   readonly story: Story
   readonly options: FleetOptions
   readonly hasMachines: boolean
+  readonly promises: Promises
   /** Called when the process of a node ends, while that can still be read. */
   readonly onEnd: (on: NodeHost) => void
 }
@@ -101,6 +108,8 @@ export class NodeHost {
   readonly messageFaults: Set<MessageFault> = new Set()
   /** Whether its copies have ever gone back to an earlier state, or were erased. */
   hasGoneBack = false
+  /** What its logs have acknowledged. */
+  readonly logs: StoredLogs
   readonly #parts: HostParts
   #holds = 0
   #powerCuts = 0
@@ -110,6 +119,7 @@ export class NodeHost {
     this.name = name
     this.product = product
     this.host = parts.network.addHost(name)
+    this.logs = new StoredLogs(this.host)
     this.host.disk.install(`${HOME}/machines`)
   }
 
@@ -142,15 +152,21 @@ export class NodeHost {
 
   /** Restarts it with nothing but its identity and the operator's files. */
   wipe(): Promise<void> {
+    return this.erase()()
+  }
+
+  /** @returns the function that switches it on again. */
+  erase(): () => Promise<void> {
     const switchOn = this.cutPower()
     this.hasGoneBack = true
+    this.logs.distrust()
     this.host.disk.erase(DATA)
-    return switchOn()
+    return switchOn
   }
 
   /** Types a command, whose words are separated by blanks. `onStart` gets its process, to which it can send signals. */
   async dwcp(line: string, { input, onStart }: { input?: string; onStart?: (process: Process) => void } = {}): Promise<Outcome> {
-    const { network, story } = this.#parts
+    const { network, promises, story } = this.#parts
     const printed = { stdout: '', text: '' }
     story.tell(`$ dwcp ${shortened(line)}`, this.name)
     if (!this.host.isOn) return this.host.simulation.sleep().then(() => ({ code: undefined, ...printed }))
@@ -162,17 +178,18 @@ export class NodeHost {
     onStart?.(process)
     const { code, signal } = await process.exited
     story.tell(`${shortened(printed.text)}${code === 0 ? '' : `[dwcp ${line.split(' ')[0]} ends with ${code ?? signal}]`}`, this.name)
+    if (code === 0) promises.succeeds(this, line)
     return { code, ...printed }
   }
 
   /** Starts its node, unless that runs or something keeps it down. */
   start(): void {
-    const { network, options, story, hasMachines, onEnd } = this.#parts
+    const { network, options, story, hasMachines, onEnd, promises } = this.#parts
     if (this.flags === undefined || this.process !== undefined || this.#holds > 0) return
-    const { segmentBytes = 256 << 10, sleepAfterMs } = options
+    const { segmentBytes = 256 << 10, sleepAfterMs, snapshotEntries } = options
     let drivers: readonly HostingDriver[] = []
     const hooks = {
-      openWal: (open: (directory: string, options: object) => unknown, directory: string) => open(directory, { segmentBytes }),
+      ...promises.hooksOf(this, segmentBytes),
       keeperOptions: (make: (...values: unknown[]) => KeeperParts, ...values: unknown[]) => {
         this.keeperParts = make(...values)
         tapMessages(this.keeperParts, OF_KEEPERS, this.messageFaults)
@@ -184,10 +201,11 @@ export class NodeHost {
         this.moverParts ??= { ...parts, migrator }
         return migrator
       },
-      startNode: async (start: (options: object) => Promise<NodeView>, given: object) => {
+      startNode: async (start: (options: object) => Promise<NodeView>, given: { readonly group?: object }) => {
         // A restore tries its backup on a second node in the same process.
         if (this.node !== undefined) return start(given)
-        const node = await start({ ...given, ...(hasMachines && { drivers }), ...(sleepAfterMs && { wasm: { sleepAfterMs } }) })
+        const group = given.group && snapshotEntries && { group: { ...given.group, snapshotEntries } }
+        const node = await start({ ...given, ...group, ...(hasMachines && { drivers }), ...(sleepAfterMs && { wasm: { sleepAfterMs } }) })
         this.node = node
         return node
       },
@@ -196,7 +214,7 @@ export class NodeHost {
       program: this.product,
       words: ['node', '--listen', this.address, ...this.flags.split(' ')],
       hooks,
-      onOutput: (text) => story.tell(text, this.name),
+      onOutput: (text) => (story.tell(text, this.name), promises.logs(this, text)),
       main: (inside) => {
         drivers = [machineDriver(inside, this.hypervisor)]
         return runCommand(inside)
@@ -247,6 +265,7 @@ export class NodeHost {
     const restore = this.host.disk.snapshot(COPIES)
     return () => {
       this.hasGoneBack = true
+      this.logs.distrust('durable')
       restore()
     }
   }

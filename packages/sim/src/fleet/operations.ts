@@ -1,11 +1,12 @@
 // What an operator does, by the commands of `dwcp`. A new entry here is all that schedules need to draw it.
+import type { Product } from '../bundle/load-product.js'
 import { FAULTS } from './faults.js'
 import type { Fleet } from './fleet.js'
 import { loseTenth, measureStarts, startMany } from './large-fleet.js'
 import { beginMove } from './moves.js'
 import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
-import { loseHosts, replaceHosts, wipeHost } from './recovery.js'
+import { loseHosts, loseSite, replaceHosts, wipeHost, wipeTwoHosts } from './recovery.js'
 import type { Run, Scene } from './run-state.js'
 import { BAD_VERSION, Workload } from './workload.js'
 
@@ -30,6 +31,17 @@ async function change({ run, step, workload }: Scene, attempt: (workload: Worklo
   await insist(run, `${step.do} of ${workload.id}`, async () => !(workload.isBusy = !(await attempt(workload))))
 }
 
+/** A change to which no record leads, so that each keeper needs a new checkpoint. */
+function replaceState(scene: Scene, attempt: (workload: Workload) => Promise<boolean>): Promise<void> {
+  const { promises, simulation } = scene.fleet
+  const sinceMs = simulation.nowMs
+  return change(scene, async (workload) => {
+    const isDone = await attempt(workload)
+    if (isDone) promises.replacesState(workload, sinceMs)
+    return isDone
+  })
+}
+
 /** A text of 10 to 20,000 letters, which does not compress to nothing. */
 const valueOf = ({ between, fleet }: Scene): string =>
   Array.from({ length: between(10, 20_000) }, () => String.fromCharCode(97 + fleet.random.below(26))).join('')
@@ -48,11 +60,11 @@ async function recover(scene: Scene, survivor: NodeHost, beforehand: () => Promi
   await beforehand()
   await loseHosts(scene, lost)
   await fleet.simulation.sleep(10_000)
-  scene.run.isRecovering = true
+  fleet.isRecovering = true
   await orderAfterDryRun(scene, fleet.first, 'cluster recover')
   for (const node of lost) node.isShutOut = true
   await replaceHosts(scene, lost)
-  scene.run.isRecovering = false
+  fleet.isRecovering = false
 }
 
 async function drainFor(run: Run, on: NodeHost, ms = 0): Promise<void> {
@@ -65,10 +77,30 @@ async function backUp({ fleet, run }: Scene): Promise<void> {
   fleet.first.put('passphrase', 'the words of a simulated operator')
   await insist(run, 'a backup', async () => {
     const counts = new Map([...run.workloads].flatMap(([id, { isServing, ledger }]) => (isServing ? [[id, ledger.acknowledged]] : [])))
+    const keys = run.keys.length
     const isTaken = await succeeds(fleet.first, `backup run --to backups${fleet.options.identities ? ' --passphrase-file passphrase' : ''}`)
-    if (isTaken) run.backup = { counts }
+    if (isTaken) run.backup = { counts, keys }
     return isTaken
   })
+}
+
+async function restoreInPlace(scene: Scene): Promise<void> {
+  const { fleet, run } = scene
+  const kept = run.backup?.counts.get(scene.workload?.id ?? '')
+  if (kept === undefined || scene.workload?.options.kind === 'machine') return
+  await replaceState(scene, async ({ id, ledger }) => {
+    const line = `backup restore --from backups --workload ${id} --in-place`
+    if (!(await succeeds(fleet.first, `${line} --dry-run`))) return false
+    ledger.allowLoss(kept)
+    return succeeds(fleet.first, `${line} --yes`)
+  })
+}
+
+async function install(on: NodeHost, product: Product): Promise<void> {
+  await on.dwcp('drain --timeout 20s')
+  const start = on.stop('SIGTERM')
+  on.product = product
+  await start()
 }
 
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
@@ -117,7 +149,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     when: 'any time',
     async perform(scene) {
       const version = scene.workload?.version === 1 ? 2 : 1
-      if (scene.workload?.isClass) await change(scene, (workload) => Object.assign(workload, { version }).upgrade(scene.fleet.anyMember()))
+      if (scene.workload?.isClass)
+        await replaceState(scene, (workload) => Object.assign(workload, { version }).upgrade(scene.fleet.anyMember()))
     },
   },
   'bad release': {
@@ -140,17 +173,10 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     async perform(scene) {
       await backUp(scene)
       await scene.fleet.simulation.sleep(3000)
-      const { backup } = scene.run
-      const kept = backup?.counts.get(scene.workload?.id ?? '')
-      if (backup === undefined || kept === undefined || scene.workload?.options.kind === 'machine') return
-      await change(scene, async ({ id, ledger }) => {
-        const line = `backup restore --from backups --workload ${id} --in-place`
-        if (!(await succeeds(scene.fleet.first, `${line} --dry-run`))) return false
-        ledger.allowLoss(kept)
-        return succeeds(scene.fleet.first, `${line} --yes`)
-      })
+      await restoreInPlace(scene)
     },
   },
+  'restore the last backup': { perform: restoreInPlace },
   /** It is refused unless the workload is lost. */
   'restore by name': {
     async perform({ fleet, run, workload }) {
@@ -214,15 +240,25 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
         heal?.()
       }),
   },
+  'lose the site': { perform: loseSite },
   wipe: { perform: wipeHost },
+  'wipe two hosts': { perform: wipeTwoHosts },
+  'change the address': {
+    when: 'healthy',
+    async perform({ fleet, on }) {
+      const start = on.stop('SIGTERM')
+      await on.process?.exited
+      fleet.network.readdress(on.host)
+      await start()
+    },
+  },
   mistype: { perform: mistype },
   'follow advice': { perform: async (scene) => followAdvice(scene, await scene.fleet.anyMember().dwcp('fleet --check')) },
-  'upgrade a node': {
-    async perform({ fleet, on }) {
-      await on.dwcp('drain --timeout 20s')
-      const start = on.stop('SIGTERM')
-      on.product = fleet.products.today
-      await start()
+  'upgrade a node': { perform: ({ fleet, on }) => install(on, fleet.products.today) },
+  /** The manual allows that until all members have been upgraded. */
+  'downgrade a node': {
+    async perform({ fleet: { members, products }, on }) {
+      if (products.released && members.some(({ product }) => product === products.released)) await install(on, products.released)
     },
   },
 }

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { MOVE_PHASES } from './moves.js'
 import { STEP_NAMES } from './run-schedule.js'
 import { ROLES } from './run-state.js'
-import type { Schedule, Step } from './schedule.js'
+import { EVENTS, type Schedule, type Step } from './schedule.js'
 
 const NODE = /^n\d+$/
 /** A schedule as `printSchedule` writes it, among other lines. */
@@ -44,12 +44,14 @@ const SCHEDULE: v.GenericSchema<Schedule> = fields({
     identities: flag,
     flags: text,
     segmentBytes: amount,
+    snapshotEntries: amount,
     sleepAfterMs: amount,
   }),
   steps: v.pipe(
     v.array(
       fields({
         do: oneOf(Object.values(STEP_NAMES).flat()),
+        upon: v.exactOptional(oneOf(EVENTS)),
         afterMs: amount,
         on: host,
         to: host,

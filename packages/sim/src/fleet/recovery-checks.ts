@@ -8,14 +8,13 @@ const LIMIT_MS = 60_000
 const LOST_STAYS_LOST = 'what is lost stays lost'
 
 /** For as long as the run lasts, demands that no member leads a group of its own once the cluster has had several voters. */
-export async function watchFounding(run: Run): Promise<never> {
-  const { fleet } = run
+export async function watchFounding({ fleet }: Run): Promise<never> {
   // It ends with the run.
   for (let hasGrown = false; ; ) {
     await fleet.simulation.sleep(100)
     for (const member of fleet.witnesses) {
       const status = member.peek(({ group }) => group.status())
-      if (status?.role !== 'leader' || run.isRecovering) continue
+      if (status?.role !== 'leader' || fleet.isRecovering) continue
       if (status.members.incoming.length > 1) hasGrown = true
       else if (hasGrown && fleet.members.length > 1)
         fleet.simulation.fail('a cluster is founded once', `${member.name} leads a second group`)

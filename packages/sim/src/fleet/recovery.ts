@@ -41,19 +41,38 @@ export async function replaceHosts(scene: Scene, lost: readonly NodeHost[]): Pro
 }
 
 /** Erases a host, unless that has the only copy of a workload without a backup. What is lost with it is restored when the run settles. */
-export async function wipeHost({ fleet, on, run }: Scene): Promise<void> {
+export const wipeHost = (scene: Scene): Promise<void> => wipe(scene, [scene.on])
+
+/** Erases both hosts of the step at once. If they were the majority, the operator recovers the group. */
+export const wipeTwoHosts = (scene: Scene): Promise<void> => wipe(scene, [scene.on, scene.to])
+
+async function wipe(scene: Scene, hosts: readonly NodeHost[]): Promise<void> {
+  const { fleet, run } = scene
   const { backup } = run
-  const lost = [...run.workloads.values()].filter((one) => !one.agreedKeepers().some((node) => node !== on))
-  if (!lost.every((one) => one.options.replicas === 0 && one.owners()[0]?.on === on && backup?.counts.has(one.id))) return
+  const lost = [...run.workloads.values()].filter((one) => one.agreedKeepers().every((node) => hosts.includes(node)))
+  const survivor = fleet.members.find((member) => !hosts.includes(member))
+  if (!lost.every((one) => one.agreedKeepers().length > 0 && backup?.counts.has(one.id))) return
   for (const { id, ledger } of lost) ledger.allowLoss(backup?.counts.get(id) ?? 0)
-  await on.wipe()
+  await Promise.all(hosts.map((host) => host.wipe()))
+  if (survivor && 2 * hosts.length >= fleet.members.length) {
+    await fleet.simulation.sleep(10_000)
+    fleet.isRecovering = true
+    await orderAfterDryRun(scene, survivor, 'cluster recover')
+    await fleet.until('all members vote again', 60_000, () => {
+      const voters = survivor.peek(({ group }) => group.status().members.incoming) ?? []
+      return voters.length < fleet.members.length && `the voters are ${voters.join(', ')}`
+    })
+    fleet.isRecovering = false
+  }
   for (const workload of lost) {
     const { id } = workload
-    await fleet.until(
-      `${id} is called lost`,
-      60_000,
-      () => workload.views()[on.name]?.status !== 'lost' && JSON.stringify(workload.views()),
-    )
+    const owner = (): NodeHost | undefined =>
+      fleet
+        .views()
+        .get(id)
+        ?.find(({ status }) => status === 'lost')?.on
+    await fleet.until(`${id} is called lost`, 60_000, () => owner() === undefined && JSON.stringify(workload.views()))
+    const on = owner() ?? fleet.first
     const { text } = await fleet.first.dwcp(`explain ${id}`)
     const backupTime = /--at ([\w:.-]+)/.exec(text)?.[1]
     if (backupTime === undefined)
@@ -61,6 +80,28 @@ export async function wipeHost({ fleet, on, run }: Scene): Promise<void> {
     run.lost.set(id, { backupTime, owner: on, isInPlace: text.includes('--in-place') })
     run.chores.push({ what: `bringing ${id} back`, attempt: () => bringBack(run, workload) })
   }
+}
+
+/** Erases all hosts, and restores the last backup into a new cluster. The power fails during the first attempt. It needs plaintext. */
+export async function loseSite(scene: Scene): Promise<void> {
+  const { fleet, run } = scene
+  const { first, promises, random, simulation } = fleet
+  const { backup } = run
+  const workloads = [...run.workloads.values()]
+  const line = 'backup restore --from backups --yes'
+  if (backup === undefined || fleet.options.identities || !workloads.every(({ id }) => backup.counts.has(id))) return
+  for (const workload of workloads) workload.ledger.allowLoss(backup.counts.get(workload.id) ?? 0)
+  for (const workload of workloads) workload.isServing = false
+  run.keys.length = backup.keys
+  for (const node of fleet.nodes) node.flags += ` --cluster site-${Math.round(simulation.nowMs)}`
+  await Promise.all(fleet.nodes.map((node) => node.erase()).map((switchOn) => switchOn()))
+  await simulation.sleep(5000)
+  const attempt = first.dwcp(line)
+  await promises.next('order', 5000)
+  await simulation.sleep(300 ** random.unit())
+  await first.cutPower()()
+  if ((await attempt).code !== 0) await order({ ...scene, step: { ...scene.step, isClumsy: false } }, first, line)
+  for (const workload of workloads) workload.isServing = true
 }
 
 function whyNotReplaced({ first }: Fleet, old: NodeHost, spare: NodeHost): string | undefined {

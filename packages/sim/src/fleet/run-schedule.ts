@@ -9,6 +9,7 @@ import { RECOVERY_CHECKS, watchFounding, watchLosses } from './recovery-checks.j
 import { type Run, type Scene, sceneOf } from './run-state.js'
 import type { Schedule, Step } from './schedule.js'
 import { Story } from './story.js'
+import { TIME_CHECKS } from './times.js'
 
 export interface RunOptions extends SimulationOptions {
   readonly products: Products
@@ -16,9 +17,9 @@ export interface RunOptions extends SimulationOptions {
   readonly seed?: number
   /** Gets each line of the story as it happens. */
   readonly print?: ((line: string) => void) | undefined
-  /** With false, a copy that lacks an answer shows only when it takes over. @defaultValue true */
+  /** With false, a promise that is broken, as by a copy that lacks an answer, shows only when that does harm. @defaultValue true */
   readonly readsCopies?: boolean
-  /** What follows the steps. @defaultValue the demand that all becomes healthy and stays so */
+  /** What follows the steps. It may change any file, so promises are then not checked where they are made. @defaultValue the demand that all becomes healthy and stays so */
   readonly ending?: (run: Run) => Promise<void>
 }
 
@@ -36,11 +37,13 @@ export interface RunReport {
 export const STEP_NAMES: Readonly<Record<string, readonly string[]>> = {
   faults: Object.keys(FAULTS),
   operations: Object.keys(OPERATIONS),
-  checks: Object.keys({ ...CHECKS, ...RECOVERY_CHECKS }),
+  checks: Object.keys({ ...CHECKS, ...RECOVERY_CHECKS, ...TIME_CHECKS }),
 }
 
 /** No schedule takes so long, unless the simulator waits for something without a limit. */
 const RUN_MS_MAX = 1_800_000
+/** A step goes on without its event after this time. */
+const UPON_MS_MAX = 5000
 
 /** Forms a fleet, takes the steps, and then demands that all becomes healthy and stays so. */
 export async function runSchedule(
@@ -49,7 +52,7 @@ export async function runSchedule(
 ): Promise<RunReport> {
   const simulation = new Simulation(seed, options)
   const story = new Story(simulation, print)
-  const fleet = new Fleet(simulation, story, schedule, products)
+  const fleet = new Fleet(simulation, story, schedule, products, readsCopies && ending === undefined)
   const run: Run = {
     fleet,
     workloads: new Map(),
@@ -69,8 +72,9 @@ export async function runSchedule(
     for (const watch of [watchStatus, watchFounding, watchLosses, watchOwners]) void watch(run)
     if (readsCopies) void watchCopies(run)
     for (const step of schedule.steps) {
+      const actor = step.upon && (await fleet.promises.next(step.upon, UPON_MS_MAX))
       await simulation.sleep(step.afterMs)
-      await take(run, step)
+      await take(run, step, actor?.name)
     }
     if (ending) return ending(run)
     await settle(run)
@@ -82,9 +86,9 @@ export async function runSchedule(
   return { failure, story: story.lines, digest: simulation.digest, virtualMs: simulation.nowMs, events: simulation.events, answers }
 }
 
-export async function take(run: Run, step: Step): Promise<void> {
-  const scene = sceneOf(run, step)
-  const check = CHECKS[step.do] ?? RECOVERY_CHECKS[step.do]
+export async function take(run: Run, step: Step, actor?: string): Promise<void> {
+  const scene = sceneOf(run, step, actor)
+  const check = CHECKS[step.do] ?? RECOVERY_CHECKS[step.do] ?? TIME_CHECKS[step.do]
   const operation = OPERATIONS[step.do]
   if (check === undefined && operation === undefined) return beginFault(scene)
   run.fleet.story.tell(step.do.toUpperCase())
@@ -101,7 +105,7 @@ function beginFault(scene: Scene): void {
   const fault = FAULTS[step.do]
   const name = `${step.do} on ${on.name}${step.do.startsWith('cut') ? ` to ${scene.to.name}` : ''}`
   if (fault === undefined) throw fleet.simulation.fail('schedule', `there is no fault, operation or check "${step.do}"`)
-  if (run.faults.has(name) || (fault.sparesReleased && on.product !== fleet.products.today)) return
+  if (run.faults.has(name)) return
   fleet.story.tell(`FAULT ${name}${step.forMs === undefined ? '' : ` for ${step.forMs / 1000} s`}`)
   const undo = fault.begin(scene)
   const end = (): void => {

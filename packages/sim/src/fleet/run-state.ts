@@ -4,7 +4,7 @@ import type { NodeHost } from './node-host.js'
 import type { Step } from './schedule.js'
 import type { Workload } from './workload.js'
 
-export const ROLES = ['first', 'leader', 'owner', 'replica', 'bystander'] as const
+export const ROLES = ['first', 'leader', 'owner', 'replica', 'bystander', 'actor'] as const
 
 interface Loss {
   /** The time of the backup that the command has named. */
@@ -32,10 +32,8 @@ export interface Run {
   readonly keys: string[]
   /** The workloads that a command has called lost. */
   readonly lost: Map<string, Loss>
-  /** Set during a recovery, in which the group has a single voter for a while. */
-  isRecovering?: boolean
-  /** How many entries each workload had acknowledged before the last backup began. */
-  backup?: { readonly counts: ReadonlyMap<string, number> }
+  /** How many entries each workload had acknowledged before the last backup began, and how many keys the store had. */
+  backup?: { readonly counts: ReadonlyMap<string, number>; readonly keys: number }
 }
 
 /** A step with its roles filled. */
@@ -51,13 +49,14 @@ export interface Scene {
   readonly between: (least: number, most: number) => number
 }
 
-export function sceneOf(run: Run, step: Step): Scene {
+export function sceneOf(run: Run, step: Step, actor?: string): Scene {
   const { fleet } = run
   const workload = step.workload === undefined ? [...run.workloads.values()][0] : run.workloads.get(step.workload)
   const [owner] = workload?.owners() ?? []
   const keeps = ({ name }: NodeHost): boolean => owner?.durable?.keepers.includes(name) === true
   const roles: Readonly<Record<string, (node: NodeHost) => boolean>> = {
     first: (node) => node === fleet.first,
+    actor: (node) => node.name === actor,
     owner: (node) => node === owner?.on,
     replica: (node) => node !== owner?.on && keeps(node),
     bystander: (node) => node.isMember && !keeps(node),

@@ -23,16 +23,23 @@ export interface FleetOptions {
   readonly flags?: string
   /** The size of a segment of the group's log. @defaultValue 256 KiB, since the real 16 MiB take long to fill and to scan */
   readonly segmentBytes?: number
+  /** After how many entries a member takes a snapshot. @defaultValue the product's, which no run reaches */
+  readonly snapshotEntries?: number
   /** @defaultValue the product's minute */
   readonly sleepAfterMs?: number
 }
 
 export type WorkloadKind = 'program' | 'class' | 'sleeping objects' | 'machine'
 
+/** What a node acknowledges: a call, a command, entries of the group's log, a candidate, an order about an owner, or a stored checkpoint. */
+export const EVENTS = ['answer', 'command', 'append', 'vote', 'order', 'checkpoint'] as const
+
 export interface Step {
   /** The name of a fault, an operation or a check. */
   readonly do: string
-  /** The pause before it, from the end of the step before. A fault's step ends at once. */
+  /** It first waits for the next such event, for at most 5 s. The host of that event then has the role `actor`. */
+  readonly upon?: (typeof EVENTS)[number]
+  /** The pause before it, from the end of the step before or from its event. A fault's step ends at once. */
   readonly afterMs?: number
   /**
    * The name of a node, or a role at that moment: the `first` host, the `leader` of the group, or for the workload its `owner`,

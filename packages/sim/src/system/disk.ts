@@ -6,6 +6,8 @@ import type { Simulation } from './simulation.js'
 import { fileError } from './system-error.js'
 
 const { S_IFDIR, S_IFREG } = constants
+/** How likely a power cut takes a name that is not synced, although it spares all data. */
+const NAME_LOSS_RATIO = 0.25
 
 /** Where a path leads. `inode` is undefined if its directory has no such name. */
 export interface Place {
@@ -38,9 +40,8 @@ export class Disk {
   #inodes = 0
   #powerCuts = 0
   readonly #root: Inode
-  /** How to undo each change of names that no sync of a directory has stored yet. They reach the disk in order, as with a journal. */
-  #journal: (() => void)[] = []
-  #journalStart = 0
+  /** The changes of names that no sync has stored yet, each with what its places had before. Those of one directory keep their order. */
+  #journal: (readonly Place[])[] = []
   #hung: (() => void)[] = []
   readonly #simulation: Simulation
   readonly #host: { readonly name: string; readonly wallMs: number }
@@ -85,7 +86,7 @@ export class Disk {
       setEntry(place, inode)
       for (const [notify, { entries }] of this.watchers) if (entries === place.directory) notify()
     }
-    this.#journal.push(() => changes.toReversed().forEach(([place]) => setEntry(place, place.inode)))
+    this.#journal.push(changes.map(([place]) => place))
   }
 
   /** Counts a name or a descriptor. An inode takes space for as long as it has either. */
@@ -112,7 +113,7 @@ export class Disk {
   sync(inode: Inode, done: (error?: Error) => void): void {
     const powerCuts = this.#powerCuts
     const flush = inode.beginFlush()
-    const journalEnd = this.#journalStart + this.#journal.length
+    const names = inode.entries && this.#changesIn(inode.entries)
     const complete = (): void => {
       if (powerCuts !== this.#powerCuts) return
       if (this.hangs) return this.whenResumed(complete)
@@ -122,7 +123,7 @@ export class Disk {
       if (hasFailed) this.failingSyncs--
       this.#simulation.note(this.#host.name, hasFailed ? 'fails to sync' : 'syncs', inode.number)
       inode.endFlush(flush, hasFailed)
-      if (inode.entries) this.#journalStart += this.#journal.splice(0, journalEnd - this.#journalStart).length
+      if (names?.size) this.#journal = this.#journal.filter((change) => !names.has(change))
       done(hasFailed ? fileError('EIO', 'fsync') : undefined)
     }
     this.#simulation.after(this.syncMs * (0.5 + this.#random.unit()), complete)
@@ -130,7 +131,17 @@ export class Disk {
 
   /** Stores the changes of names, as a file system does by itself after some seconds. */
   commitJournal(): void {
-    this.#journalStart += this.#journal.splice(0).length
+    this.#journal = []
+  }
+
+  /** Says what a power cut could now take from this file or directory, if it exists. */
+  whyNotStored(path: string): string | undefined {
+    for (let step = path; step !== '/'; step = posix.dirname(step)) {
+      const { directory, name } = this.place(step, 'stat')
+      const isNew = this.#journal.some((change) => change.some((place) => place.directory === directory && place.name === name))
+      if (isNew) return `the name of ${step} is not synced`
+    }
+    return this.place(path, 'stat').inode?.isStored === false ? `the content of ${path} is not synced` : undefined
   }
 
   whenResumed(retry: () => void): void {
@@ -143,11 +154,16 @@ export class Disk {
     for (const retry of this.#hung.splice(0)) this.#simulation.after(0, retry)
   }
 
-  /** Loses an end of the journal, and none, some or all of the unsynced sectors. No process may be left. */
+  /** Loses the last changes of each directory, and none, some or all of the unsynced sectors. No process may be left. */
   cutPower(): void {
     const lossRatio = this.#random.pick([1, 1, 0.5, 0]) ?? 1
-    const kept = lossRatio === 1 ? 0 : this.#random.below(this.#journal.length + 1)
-    for (const undo of this.#journal.slice(kept).toReversed()) undo()
+    const behind = new Set<Place['directory']>()
+    const lost = this.#journal.filter((change) => {
+      const isLost = change.some(({ directory }) => behind.has(directory)) || this.#random.chance(lossRatio || NAME_LOSS_RATIO)
+      if (isLost) for (const { directory } of change) behind.add(directory)
+      return isLost
+    })
+    for (const place of lost.flat().toReversed()) setEntry(place, place.inode)
     this.#journal = []
     this.#hung = []
     this.#powerCuts++
@@ -215,6 +231,17 @@ export class Disk {
       onto.erase(paths)
       for (const { content, path } of saved) onto.install(path, content)
     }
+  }
+
+  /** What a sync of this directory stores. A move to or from another one is atomic, and so needs the earlier changes there too. */
+  #changesIn(directory: Place['directory']): ReadonlySet<readonly Place[]> {
+    const directories = new Set([directory])
+    const changes = this.#journal.toReversed().filter((change) => {
+      const isNeeded = change.some((place) => directories.has(place.directory))
+      if (isNeeded) for (const place of change) directories.add(place.directory)
+      return isNeeded
+    })
+    return new Set(changes)
   }
 
   #mayFail(inode: Inode): boolean {

@@ -18,7 +18,7 @@ const PORTS = 28_232
 export class Host {
   readonly simulation: Simulation
   readonly name: string
-  readonly address: string
+  address: string
   readonly random: SeededRandom
   readonly disk: Disk
   /** How many timers have fired here, and what was sent to it. */

@@ -40,6 +40,8 @@ export class Inode {
   #storedBytes = 0
   /** The pages that the next sync will write. */
   readonly #dirty = new Set<number>()
+  /** The pages that only the cache has, since their sync has failed. */
+  readonly #failed = new Set<number>()
   /** The cached pages that neither the disk nor a sync has, and that may therefore be changed in place. */
   readonly #exclusive = new Set<number>()
   #flushes = 0
@@ -55,6 +57,12 @@ export class Inode {
   /** How many pages it takes on the disk. A hole takes none. */
   get pages(): number {
     return this.#cached.size
+  }
+
+  /** Whether the disk has all that the cache has. It may have more, which was cut off. */
+  get isStored(): boolean {
+    const isSame = (index: number): boolean => this.#cached.get(index)?.equals(this.#stored.get(index) ?? ZEROS) !== false
+    return this.#storedBytes >= this.sizeBytes && [...this.#dirty, ...this.#failed].every(isSame)
   }
 
   read(into: Uint8Array, position: number): number {
@@ -106,6 +114,7 @@ export class Inode {
   /** After a failure Linux counts the pages as clean, so the next sync succeeds without them, and only the cache has them. */
   endFlush({ order, pages, sizeBytes }: Flush, hasFailed = false): void {
     for (const [index, page] of pages) if (this.#cached.get(index) === page) this.#dirty.delete(index)
+    if (hasFailed) for (const index of pages.keys()) this.#failed.add(index)
     if (hasFailed || order < this.#storedOrder) return
     for (const [index, page] of pages) {
       if (page === undefined) this.#stored.delete(index)

@@ -22,6 +22,7 @@ export class Network {
   readonly #impairments = new Set<Impairment & { readonly sources: ReadonlySet<Host>; readonly targets: ReadonlySet<Host> }>()
   /** When the last packet has left, for each host and each of its slow links. */
   readonly #sentAtMs = new Map<Host | string, number>()
+  #addresses = 0
 
   constructor(simulation: Simulation) {
     this.simulation = simulation
@@ -32,10 +33,16 @@ export class Network {
   }
 
   addHost(name: string): Host {
-    const address = `10.0.${Math.floor(this.#hosts.size / 250)}.${(this.#hosts.size % 250) + 1}`
-    const host = new Host(this.simulation, name, address)
-    this.#hosts.set(address, host)
+    const host = new Host(this.simulation, name, this.#nextAddress())
+    this.#hosts.set(host.address, host)
     return host
+  }
+
+  /** Gives a host a new address. Nothing answers at its former one. */
+  readdress(host: Host): void {
+    this.#hosts.delete(host.address)
+    host.address = this.#nextAddress()
+    this.#hosts.set(host.address, host)
   }
 
   /** Finds a host by its address or its name, as `from` sees them. */
@@ -77,5 +84,10 @@ export class Network {
     const sentAtMs = Math.max(nowMs, this.#sentAtMs.get(queue) ?? 0) + (1000 * lengthBytes) / rate
     this.#sentAtMs.set(queue, sentAtMs)
     return Math.max(afterMs, sentAtMs - nowMs) + delayMs
+  }
+
+  #nextAddress(): string {
+    const number = this.#addresses++
+    return `10.0.${Math.floor(number / 250)}.${(number % 250) + 1}`
   }
 }

@@ -1,6 +1,7 @@
 // Each check of a run must be able to fail. One bundle has all these faults, and a test switches one of them on.
 import { afterEach, beforeAll, expect, test } from 'vitest'
-import { type Edit, editsOf, loadProduct, type Product } from '../../src/bundle/load-product.ts'
+import { type Edit, editsOf } from '../../src/bundle/diff.ts'
+import { loadProduct, type Product } from '../../src/bundle/load-product.ts'
 import { runSchedule } from '../../src/fleet/run-schedule.ts'
 import type { Schedule, Step } from '../../src/fleet/schedule.ts'
 import { RUN_MS } from './products.ts'
@@ -66,7 +67,7 @@ const PLANTS: readonly Plant[] = [
       },
     ],
     schedule: withMachine(3, 1, { do: 'power cut', on: 'owner' }, { do: 'expect answers' }),
-    says: /not true after 60 s that each workload answers/,
+    says: /not true after 35 s that each workload answers/,
   },
   {
     fault: 'a status that hides a failed workload',
@@ -151,6 +152,6 @@ test('a diff becomes edits of the sources, and one that does not fit is refused'
     `diff --git a/${file} b/${file}\n--- b/${file}\n+++ a/${file}\n@@ -1,2 +1,2 @@\n same\n-old\n+new\n`
   const file = 'packages/acp/src/open-kv.ts'
   const edits = editsOf(['README.md', file, 'packages/acp/src/kv.test.ts'].map(diffOf).join(''))
-  expect(edits).toEqual([{ file, from: 'same\nold\n', to: 'same\nnew\n' }])
+  expect(edits).toMatchObject([{ file, from: 'same\nold\n', to: 'same\nnew\n' }])
   await expect(loadProduct({ edits })).rejects.toMatchObject({ code: 'ERR_SIM_EDIT' })
 })

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { expect, test } from 'vitest'
 import type { Globals } from '../../src/system/builtins.ts'
+import { HOME } from '../../src/system/file-table.ts'
 import type { Host } from '../../src/system/host.ts'
 import { Process } from '../../src/system/process.ts'
 import { type Builtins, codeOf, inLab, type Lab } from './lab.ts'
@@ -45,6 +46,22 @@ test('a power cut may take the name of a synced file, or the data of a synced na
   expect(await outcomesOf((node) => node.files.writeFile('a', 'x').then(() => sync(node, '.')))).toEqual(['', '\0', 'x'])
 })
 
+test('a sync of a directory stores only its own names, and a move between two as a whole', async () => {
+  const syncOther = async (node: Builtins, { disk }: Host): Promise<void> => {
+    await node.files.writeFile('a', 'x', { flush: true })
+    await sync(node, '/tmp')
+    expect(disk.whyNotStored(`${HOME}/a`)).toBe(`the name of ${HOME}/a is not synced`)
+  }
+  const move = async (node: Builtins, { disk }: Host): Promise<void> => {
+    await node.files.writeFile('/tmp/a', 'x', { flush: true })
+    await node.files.rename('/tmp/a', 'a')
+    await sync(node, '.')
+    expect(disk.whyNotStored(`${HOME}/a`)).toBeUndefined()
+  }
+  expect(await outcomesOf(syncOther)).toEqual(['no file', 'x'])
+  expect(await outcomesOf(move)).toEqual(['x'])
+})
+
 test('a power cut tears a write at its sectors, and a sync covers only what came before it', async () => {
   const overwrite = async (node: Builtins): Promise<void> => {
     await store(node, 'o'.repeat(1024))
@@ -64,6 +81,7 @@ test('after a failed sync the next one succeeds, although only the cache has the
     expect(await codeOf(node.files.writeFile('a', 'n', { flag: 'r+', flush: true }))).toBe('EIO')
     await sync(node, 'a')
     expect(await node.files.readFile('a', 'utf8')).toBe('n')
+    expect(disk.whyNotStored(`${HOME}/a`)).toBe(`the content of ${HOME}/a is not synced`)
   }
   expect(await outcomesOf(fail)).toEqual(['o'])
 })

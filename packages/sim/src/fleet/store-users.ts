@@ -1,0 +1,40 @@
+// Uses the group's store on all members at once, so that faults meet entries on their way, and reads meet leaders that were replaced.
+import type { NodeHost } from './node-host.js'
+import type { Scene } from './run-state.js'
+
+/** How many calls each member may have open. */
+const OPEN_MAX = 4
+const BURST_MS = 3
+
+/** Each write has a key of its own. A read must find the last one that was confirmed, written once. @returns the function that ends it */
+export function useStore({ between, fleet, run: { keys } }: Scene): () => void {
+  const { random, simulation } = fleet
+  const open: NodeHost[] = []
+  let isOver = false
+  const write = async (member: NodeHost): Promise<void> => {
+    const key = `key-${member.name}-${simulation.nowMs}`
+    const value = 'x'.repeat(10 * 300 ** random.unit())
+    await member.call(async (node) => (await node.kv).put(key, value))
+    keys.push(key)
+  }
+  const read = async (member: NodeHost, key: string): Promise<void> => {
+    const sinceMs = simulation.nowMs
+    const version = (await member.call(async (node) => (await node.kv).get(key)))?.version
+    fleet.promises.reads(member, sinceMs)
+    const what = version === undefined ? `lacks ${key}` : `has written ${key} ${version} times`
+    if (version !== 1) simulation.fail('no answer is lost or doubled', `the store of ${member.name} ${what}`)
+  }
+  const use = (): void => {
+    if (isOver) return
+    const member = fleet.anyMember()
+    const key = keys.at(-1)
+    // Calls come in bursts, so that one begins while the entry or the round of another is on its way.
+    simulation.later(random.unit() * (random.chance(0.5) ? BURST_MS : between(1600, 240)), use)
+    if (open.filter((one) => one === member).length >= OPEN_MAX) return
+    open.push(member)
+    const call = key === undefined || random.chance(0.5) ? write(member) : read(member, key)
+    void call.catch(() => undefined).then(() => open.splice(open.indexOf(member), 1))
+  }
+  use()
+  return () => void (isOver = true)
+}

@@ -148,7 +148,10 @@ export function openFleet(
   })
   network.homes.changes.follow(() => publisher.publish())
   context.diskWatch.changes.follow(() => publisher.publish())
-  local.changes.follow(() => publisher.publish())
+  local.changes.follow(() => {
+    publisher.publish()
+    view.wake()
+  })
   greetings.follow(() => {
     publisher.publishSoon()
     view.wake()

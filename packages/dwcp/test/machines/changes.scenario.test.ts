@@ -72,7 +72,9 @@ test('an option is stored only if the machine could boot with it, and one that i
   await expect(change(a, {}, { durable: true })).rejects.toThrow('is not durable; stop it first')
   const grow = (disk: string): Promise<unknown> => a.node.operations.call('grow-disk', { workload: 'vm', disk, sizeBytes: 16 << 20 })
   await expect(grow('logs')).rejects.toThrow('none of that name')
+  expect((await change(a, { disk: '12MiB' })).pending).toContain('disk root:12MiB')
   await grow('root')
+  expect(a.node.fleet.workloads()[0]?.pending).toBeUndefined()
   const { ignored, pending } = await change(a, { disk: '8MiB', disks: ['lgos:delete'] })
   expect([ignored, pending]).toEqual([expect.stringMatching(/root of vm keeps its 16 MiB.*no disk lgos/), undefined])
   expect(await change(a, { disk: '16MiB' }, { on: 'a', durable: false })).toEqual(

@@ -7,7 +7,7 @@ import type { StateChunk } from '@dwcp/interface'
 import { createQemuDriver } from '@dwcp/migration/qemu'
 import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
-import { host, moveChecked, openSite, qemuImg, type Site } from './tiny-machines.ts'
+import { host, MEMORY_BYTES, moveChecked, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
 const MIB = 1 << 20
 const SLOW_LINK = { mode: 'internet' } as const
@@ -187,6 +187,14 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     }
     expect(statuses).toEqual(new Set(['running', 'paused']))
     await a.expectRunning()
+  })
+
+  test('has its memory reserved on a target that has not heard of its needs', async () => {
+    // Another fleet is not told, which is the same to the target as a restart after it was told.
+    const [a, b] = await Promise.all([openSite('a'), openSite('b', { node: { cluster: 'other' } })])
+    await a.run()
+    await a.node.migrate('vm', b.node.address, { exceedDowntime: true })
+    await expect.poll(() => b.node.fleet.workloads()[0]?.demand.memoryBytes).toBe(MEMORY_BYTES)
   })
 
   test('outlives its node, and never overwrites the disks of one that has ended', async () => {

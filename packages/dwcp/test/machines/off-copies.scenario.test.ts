@@ -135,6 +135,14 @@ describe.skipIf(host.problem !== undefined)('a durable machine that is off', { t
     expect(await findings(next.node, 'vm')).toContain(`vm on ${k}: not verified`)
   })
 
+  test('leaves no copy if its disks are deleted right after its stop', async () => {
+    const [a] = (await openTrio()).sites
+    await a.node.run({ machine: 'vm' }, { durable: { replicas: 2 } })
+    await whole(a)
+    await call(a, 'stop', { timeoutMs: 0 })
+    expect(await call(a, 'delete-disks')).toMatchObject({ deleted: [{ node: 'b' }, { node: 'c' }, { node: 'a' }], kept: [] })
+  })
+
   test('loses its last copy on no path but the order that names it', async () => {
     const { named, sites } = await openTrio({ disks: [{ size: '4MiB' }] })
     const [a] = sites

@@ -2,7 +2,10 @@
 import { once } from 'node:events'
 import { readdir } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { StoredBytes } from '@dwcp/interface'
+import { createQemuDriver } from '@dwcp/migration/qemu'
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { killHost, openTrio, SOON, whole } from './kept-sites.ts'
@@ -59,6 +62,27 @@ test('a restore after which the machine could not boot is refused while it runs'
   await a.define({ disks: [DISK], memory: '16392KiB', ports: [`${port}:22`] })
   expect(await snapshot(a, 'restore')).toMatchObject({ isRunning: true })
   await expect.poll(() => memoryOn(a), SOON).toBe(16392 << 10)
+})
+
+test('a restore that outlasts its node is not disturbed by the next node in its process', OPTIONS, async () => {
+  const a = await openSite('a', { definition: { disks: [DISK] } })
+  await runAndWrite(a, 1)
+  await snapshot(a, 'take')
+  await a.onDisk('write -P 2 0 1M')
+  await stop(a)
+  await a.node.close()
+  const open = () => createQemuDriver({ definitions: a.definitions, directory: dirname(a.directory) })
+  const { archives } = open()
+  const { signal } = new AbortController()
+  let recovered: Promise<unknown> | undefined
+  const takeOver = async (): Promise<void> => {
+    recovered = open().recover?.()
+    await Promise.race([recovered, sleep(500)])
+  }
+  const restore = async (archive: StoredBytes): Promise<void> =>
+    void (await archives?.restore('vm', [archive], { replaces: [], signal, inPlace: { noteFor: String, takeOver } }))
+  await archives?.snapshots?.read('vm', 'one', restore, { isRestore: true, signal })
+  expect([await recovered, byteOf(a)]).toEqual([[], 1])
 })
 
 test.for([16392, 49160])('after a failover with %i KiB in place of 32776, the fleet shows that', OPTIONS, async (size) => {

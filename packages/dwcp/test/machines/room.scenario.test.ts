@@ -1,35 +1,16 @@
-import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { createReadStream, createWriteStream, existsSync } from 'node:fs'
+import { createReadStream, createWriteStream } from 'node:fs'
 import { readdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { Deferred } from '@dwcp/base'
 import { createQemuDriver } from '@dwcp/migration/qemu'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { start, stop, twoSites } from './off-sites.ts'
-import { host, moveChecked, openSite, type Site } from './tiny-machines.ts'
+import { host, limitRoom, moveChecked, openSite } from './tiny-machines.ts'
 
 const PATIENT = { timeout: 120_000, skip: host.problem !== undefined }
 const RESERVED = /there is no room for .*of which 2\d MiB are reserved for other disks/
-
-/** @returns false if this process may not mount */
-function limitRoom(site: Site, mib: number): boolean {
-  const { directory } = site
-  try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${mib}m`, 'tmpfs', dirname(directory)], { stdio: 'pipe' })
-  } catch {
-    return false
-  }
-  onTestFinished(async () => {
-    // The site cleans up later, when the file with QEMU's id is gone.
-    await site.node.close()
-    const left = await site.pid()
-    if (left > 0 && existsSync(`/proc/${left}`)) process.kill(left, 'SIGKILL')
-    execFileSync('umount', ['-l', dirname(directory)])
-  })
-  return true
-}
 
 test.for(['off', 'running'])('a machine that arrives %s keeps its room from all other writers', PATIENT, async (how, { skip }) => {
   const [a, b] = await twoSites({ definition: { disks: [{ size: '1GiB', from: 'image.raw' }] } })
@@ -102,6 +83,18 @@ test('a target whose disk is full says so, also for a machine that needs no room
   await writeFile(join(dirname(b.directory), 'filler'), Buffer.alloc(1 << 20))
   await start(a)
   await expect(a.node.migrate('vm', 'b')).rejects.toThrow('the disk of b is full: make room')
+})
+
+test('a restore, a start and a stop on a full disk name the machine and the folder', PATIENT, async ({ skip }) => {
+  const a = await openSite('a', { definition: { disks: [{ size: '1MiB' }] } })
+  if (!limitRoom(a, 80)) skip('this process may not mount')
+  await start(a)
+  await stop(a)
+  await a.node.operations.call('snapshot.take', { workload: 'vm', name: 'one' })
+  await expect(writeFile(join(dirname(a.directory), 'filler'), Buffer.alloc(80 << 20))).rejects.toThrow('ENOSPC')
+  const full = `there is no room for vm, since the disk of ${dirname(a.directory)} is full`
+  await expect(a.node.operations.call('snapshot.restore', { workload: 'vm', name: 'one' })).rejects.toThrow(full)
+  for (const order of [start, stop]) await expect(order(a)).rejects.toThrow(full)
 })
 
 test('a source whose disk is full says so, and its guest runs on', PATIENT, async ({ skip }) => {

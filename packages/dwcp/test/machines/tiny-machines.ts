@@ -1,10 +1,10 @@
 // Nodes with real QEMU machines whose guest is a firmware of a few instructions, so that it needs no time to boot.
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import type { Durability, HostingDriver, HostingTarget, HostTraits, ReplicaDisk } from '@dwcp/interface'
@@ -170,6 +170,24 @@ export async function openSite(
     await rm(root, { recursive: true, force: true, maxRetries: 3 })
   })
   return site
+}
+
+/** Gives the machines of a site a file system of that size. @returns false if this process may not mount */
+export function limitRoom(site: Site, mib: number): boolean {
+  const { directory } = site
+  try {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${mib}m`, 'tmpfs', dirname(directory)], { stdio: 'pipe' })
+  } catch {
+    return false
+  }
+  onTestFinished(async () => {
+    // The site cleans up later, when the file with QEMU's id is gone.
+    await site.node.close()
+    const left = await site.pid()
+    if (left > 0 && existsSync(`/proc/${left}`)) process.kill(left, 'SIGKILL')
+    execFileSync('umount', ['-l', dirname(directory)])
+  })
+  return true
 }
 
 /** Moves the machine, and compares memory, disk and firmware while both guests are paused. */

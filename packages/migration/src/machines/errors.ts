@@ -1,4 +1,5 @@
-import { DwcpError } from '@dwcp/interface'
+import { isSystemError } from '@dwcp/base'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
 
 /** What goes wrong with a virtual machine; causes and remedies are in this package's README. */
 export type MachineErrorCode =
@@ -15,6 +16,12 @@ export type MachineErrorCode =
 
 export function machineError(code: MachineErrorCode, message: string, cause?: unknown): DwcpError<MachineErrorCode> {
   return new DwcpError(code, message, cause === undefined ? {} : { cause })
+}
+
+/** The errors of the system and of QEMU name neither the machine nor the place. */
+export function namingFullDisk(error: unknown, id: string, folder: string): unknown {
+  if (!isSystemError(error, 'ENOSPC', 'EDQUOT') && !(isDwcpError(error) && error.details['isDiskFull'])) return error
+  return machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${id}, since the disk of ${folder} is full: make room`, error)
 }
 
 export function snapshotError(reason: 'name-taken' | 'too-many' | 'missing' | 'damaged', message: string): DwcpError<MachineErrorCode> {

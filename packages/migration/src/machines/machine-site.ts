@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { disposable } from '@dwcp/base'
 import type { HostTraits, WorkloadId } from '@dwcp/interface'
 import type { MachineDefinition } from './definition.js'
@@ -14,6 +15,8 @@ import { readWithOwnPorts } from './own-ports.js'
 import { readOffer } from './processor-offers.js'
 import { type Launch, livingPid } from './qemu-process.js'
 import { asSent, asStored } from './recorded-settings.js'
+
+const BUSY_MS = 5_000
 
 /** What a node has for machines: its definitions, its QEMU, and a directory for each machine. */
 export class MachineSite {
@@ -70,6 +73,12 @@ export class MachineSite {
       if (isHeld) this.#claimed.delete(id)
       isHeld = false
     })
+  }
+
+  /** As `claim`, but waits a little. A node that has just ceased to be a replica is still putting its copy into the directory. */
+  async claimSoon(id: WorkloadId): Promise<Disposable> {
+    for (const lateMs = performance.now() + BUSY_MS; this.isInUse(id) && performance.now() < lateMs; ) await sleep(50)
+    return this.claim(id)
   }
 
   /**

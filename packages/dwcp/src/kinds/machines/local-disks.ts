@@ -147,6 +147,7 @@ export class LocalDisks implements Disposable {
   read(workload: WorkloadId): Promise<DiskRecord | undefined> {
     return this.#reads.run(async () => {
       const found = await this.#find(workload)
+      if (found?.kind === MACHINE_KIND) this.#recallDemand(workload, found.disks)
       this.#set(workload, found && this.#entryOf(found.kind, found.disks))
       return this.#entries.get(workload)?.record
     })
@@ -259,6 +260,14 @@ export class LocalDisks implements Disposable {
     for (const timer of this.#lingering.values()) timer[Symbol.dispose]()
     this.#nextLook?.[Symbol.dispose]()
     this.changes.close()
+  }
+
+  /** A node that restarts between the announcement of a move and its first byte has forgotten the demand. The disks bring it along. */
+  #recallDemand(workload: WorkloadId, { note }: WorkloadDisks): void {
+    const { room, table } = this.#parts
+    if (!table.has(workload) || room.needsOf(workload).demand.memoryBytes > 0) return
+    const { askedBytes, demand } = parseNote(MACHINE_KIND, note).needs
+    if (demand.memoryBytes > 0) room.restore(workload, { ...room.needsOf(workload), ...withoutUndefined({ demand, askedBytes }) })
   }
 
   async #look(): Promise<void> {

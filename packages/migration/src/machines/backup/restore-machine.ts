@@ -2,8 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { disposable, messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
+import { Deferred, disposable, messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
 import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
@@ -13,7 +12,7 @@ import { digestOfBase } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
 import { type Lineage, nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
 import { asFlat } from '../durable-definition.js'
-import { machineError } from '../errors.js'
+import { machineError, namingFullDisk } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
 import { runTool } from '../host.js'
 import type { MachineFiles } from '../machine-files.js'
@@ -33,9 +32,8 @@ interface Present {
   readonly durable: MachineDefinition['durable']
 }
 
-const BUSY_MS = 5_000
 /** The stages that this process is writing. */
-const staging = new Set<string>()
+const staging = new Map<string, Promise<void>>()
 const Format = v.pipe(v.string(), v.parseJson(), v.object({ format: v.string() }))
 
 /**
@@ -55,7 +53,7 @@ export async function restoreMachine(
   const files = inPlace ? stageOf(own) : own
   const turnOff = inPlace?.takeOver ?? inPlace?.turnOff
   using _stage = inPlace && claimStage(files, id)
-  using _claim = turnOff ? undefined : await claim(site, id, inPlace ? BUSY_MS : 0)
+  using _claim = turnOff ? undefined : await site.claimSoon(id)
   if (inPlace) await settleSwap(own)
   if (files.hasDisks && !(await files.readMark())?.isArriving)
     throw machineError('ERR_MACHINE_DISKS', `this node has disks of ${id}: delete them first (dwcp delete-disks ${id})`)
@@ -113,7 +111,7 @@ export async function restoreMachine(
     if (turnOff) {
       await requireBoot()
       await turnOff()
-      taken = await claim(site, id, BUSY_MS)
+      taken = await site.claimSoon(id)
       if (inPlace?.takeOver) present = await presentOf(own, id)
     }
     const note = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
@@ -122,22 +120,25 @@ export async function restoreMachine(
   } catch (error) {
     for (const path of files.presentDisks()) await rm(path)
     await files.remove()
-    throw options.signal.reason ?? error
+    throw options.signal.reason ?? namingFullDisk(error, id, site.directory)
   }
   if (inPlace) notes.push(...(await swapDisks(own)))
   return notes
 }
 
-/** A keeper is still putting its copy into the directory for a moment after the machine has stopped, so this waits up to `waitMs`. */
-async function claim(site: MachineSite, id: WorkloadId, waitMs: number): Promise<Disposable> {
-  for (const lateMs = performance.now() + waitMs; site.isInUse(id) && performance.now() < lateMs; ) await sleep(50)
-  return site.claim(id)
-}
-
 function claimStage({ directory }: MachineFiles, id: WorkloadId): Disposable {
   if (staging.has(directory)) throw machineError('ERR_MACHINE_STATE', `${id} is being restored already: wait for that`)
-  staging.add(directory)
-  return disposable(() => void staging.delete(directory))
+  const over = new Deferred()
+  staging.set(directory, over.promise)
+  return disposable(() => {
+    staging.delete(directory)
+    over.resolve()
+  })
+}
+
+/** A node that has closed may still be exchanging disks. The next one in its process must not take that stage for the rest of a crash. */
+export async function afterRestoresIn(folder: string): Promise<void> {
+  await Promise.all([...staging].flatMap(([directory, over]) => (dirname(directory) === folder ? [over] : [])))
 }
 
 async function presentOf(files: MachineFiles, id: WorkloadId): Promise<Present> {

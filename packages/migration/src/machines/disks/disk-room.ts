@@ -39,7 +39,7 @@ export class DiskRoom implements Disposable {
       const { device, folder, freeBytes, heldBytes, reservedBytes } = await this.#look()
       if (moreBytes > Math.max(0, freeBytes - reservedBytes)) {
         const reserved = reservedBytes > 0 ? `, of which ${mib(reservedBytes)} are reserved for other disks that are being written` : ''
-        const message = `it needs ${mib(moreBytes)} more, and ${mib(freeBytes)} are free in ${folder}${reserved}`
+        const message = `it needs ${mib(moreBytes)} more, and ${mib(freeBytes - (freeBytes % 2 ** 20))} are free in ${folder}${reserved}`
         throw machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${this.#what}: ${message}${advice ? `. ${advice}` : ''}`)
       }
       if (disposals !== this.#disposals) return

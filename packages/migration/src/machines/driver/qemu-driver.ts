@@ -6,12 +6,13 @@ import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interfac
 import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
 import { MachineArchives } from '../backup/machine-archives.js'
+import { afterRestoresIn } from '../backup/restore-machine.js'
 import { definitionNameOf, ImageStart, type SecretsOf } from '../containers/image-start.js'
 import { readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
 import { createDisks, growDisks, requireFormerDisks } from '../disks/disk-images.js'
 import { requireClearDisks } from '../disks/disk-names.js'
 import { nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
-import { machineError } from '../errors.js'
+import { machineError, namingFullDisk } from '../errors.js'
 import { parseVolumes } from '../image-volumes.js'
 import { MAX_DISK_IMAGE_BYTES } from '../inline/disk-image.js'
 import { InlineStart } from '../inline/inline-start.js'
@@ -62,7 +63,11 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
   checkArray('allow', allow)
   const site = new MoveSite(definitions, directory, baselineSpaceBytes, allow)
   site.secretsOf = secretsOf && ((id) => secretsOf(id, {}))
-  const durability = machineDurability(site, (spec, isFromCopy) => run(site, spec, isFromCopy ? undefined : secretsOf))
+  const start = (spec: WorkloadSpec, isFromCopy = false): Promise<HostedWorkload> =>
+    run(site, spec, isFromCopy ? undefined : secretsOf).catch((error: unknown) =>
+      Promise.reject(namingFullDisk(error, spec.id, site.directory)),
+    )
+  const durability = machineDurability(site, start)
   return {
     ...{ keeping: durability },
     durability,
@@ -84,7 +89,7 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
     },
     describeHost: () => site.offer(),
     useHosts: (hostsOf) => void (site.hostsOf = hostsOf),
-    run: (spec) => run(site, spec, secretsOf),
+    run: (spec) => start(spec),
     target: () => new Arrival(site),
     openNetwork: (fleet) => site.network.open(fleet),
     forgetBaselines: (ids) => site.baselines.forget(ids),
@@ -98,7 +103,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   await image.prepare()
   const launch = planDurability(await site.planBoot(spec.id, image.name), spec)
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
-  using _claim = site.claim(spec.id)
+  using _claim = await site.claimSoon(spec.id)
   using _ports = await site.network.reserve(record)
   const files = site.filesOf(spec.id)
   const { isBlank, isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
@@ -156,6 +161,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
 
 async function recover(site: MoveSite): Promise<readonly HostedWorkload[]> {
   const machines: (Machine | OffMachine)[] = []
+  await afterRestoresIn(site.directory)
   try {
     for (const name of await readdir(site.directory)) {
       const files = new MachineFiles(join(site.directory, name))

@@ -117,7 +117,7 @@ export class GuestOrders {
           const { disk, sizeBytes } = v.parse(Growth, args)
           const grown = await growDisk(qmp, parts.definition(), disk, sizeBytes)
           // Best effort: only the status depends on it.
-          await versions?.read().catch(() => undefined)
+          await Promise.all([versions?.read().catch(() => undefined), next?.review()])
           return { sizeBytes: grown }
         }),
       async 'console.read'(args, signal) {

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { amendLineage, readLineage } from '../disks/lineage.js'
-import { machineError } from '../errors.js'
+import { machineError, namingFullDisk } from '../errors.js'
 import { inlineName, readInlineName } from '../inline-definition.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -21,6 +21,11 @@ interface NextParts {
   readonly replica: { gate(): Promise<void> | undefined; tell(question: object, signal: AbortSignal): Promise<void> } | undefined
 }
 
+interface Changed {
+  readonly pending?: string
+  readonly ignored?: string
+}
+
 /** The definition that a running machine without a file gets at its next start. */
 export class NextDefinition {
   /** What will change then, in words. */
@@ -35,8 +40,12 @@ export class NextDefinition {
 
   constructor(parts: NextParts) {
     this.#parts = parts
-    // Best effort: only the status depends on it.
-    this.#read = readLineage(parts.files)
+    this.#read = this.review()
+  }
+
+  /** Call this when a disk has grown. Best effort, since only the status depends on it. */
+  review(): Promise<void> {
+    return readLineage(this.#parts.files)
       .then((lineage) => this.#show(lineage?.next))
       .catch(() => undefined)
   }
@@ -50,11 +59,14 @@ export class NextDefinition {
    *
    * @param freeBytes - The most memory that the node could give it.
    */
-  async change(
-    given: unknown,
-    signal: AbortSignal,
-    freeBytes: number = Number.POSITIVE_INFINITY,
-  ): Promise<{ readonly pending?: string; readonly ignored?: string }> {
+  change(given: unknown, signal: AbortSignal, freeBytes: number = Number.POSITIVE_INFINITY): Promise<Changed> {
+    const { record, site } = this.#parts
+    return this.#change(given, signal, freeBytes).catch((error: unknown) =>
+      Promise.reject(namingFullDisk(error, record.id, site.directory)),
+    )
+  }
+
+  async #change(given: unknown, signal: AbortSignal, freeBytes: number): Promise<Changed> {
     const { files, record, replica, site } = this.#parts
     const { definition, id } = record
     await this.#read
@@ -62,7 +74,7 @@ export class NextDefinition {
     const now = readInlineName(definition.name)
     const waiting = readInlineName((await readLineage(files))?.next ?? definition.name)
     requireSameImage(id, now, change)
-    const sizes = await Promise.all(files.disksOf(definition).map(sizeOfDisk))
+    const sizes = await this.#sizes()
     const wanted = withoutShrinking(withChange(waiting, change, now), now, sizes)
     if (change.allow !== undefined) site.network.requireCalls(id, { ...definition, allow: wanted.allow })
     await requireBoot(site, id, { now, waiting, wanted }, freeBytes)
@@ -72,7 +84,7 @@ export class NextDefinition {
     if (name !== inlineName(waiting) || this.#isUnconfirmed) {
       this.#isUnconfirmed = true
       await amendLineage(files, { next })
-      this.#show(next)
+      await this.#show(next)
       // A change that was confirmed must outlive this host.
       await replica?.tell({ step: 'next', next }, signal)
       await unlessAborted(signal, Promise.resolve(replica?.gate()))
@@ -104,9 +116,17 @@ export class NextDefinition {
     return isPresent ? now : waiting + 1
   }
 
-  #show(next: string | undefined): void {
+  #sizes(): Promise<readonly number[]> {
+    const { files, record } = this.#parts
+    return Promise.all(files.disksOf(record.definition).map(sizeOfDisk))
+  }
+
+  async #show(next: string | undefined): Promise<void> {
+    const { name } = this.#parts.record.definition
+    const wanted = next && withoutShrinking(readInlineName(next), readInlineName(name), await this.#sizes())
+    const changes = wanted && describeChange(name, inlineName(wanted))
     const former = this.pending
-    this.pending = next && `at its next start it gets ${describeChange(this.#parts.record.definition.name, next)}`
+    this.pending = changes ? `at its next start it gets ${changes}` : undefined
     if (this.pending !== former) this.#onChange?.()
   }
 }

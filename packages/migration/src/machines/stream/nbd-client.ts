@@ -224,6 +224,6 @@ const diskError = (number: number): Error => diskRefusal(getSystemErrorMap().get
 
 /** @param reason - The text of an error number, as libuv or a pipe's C library has it. */
 export function diskRefusal(reason: string): Error {
-  const details = { isInputOutputError: /\bi(nput)?\/o(utput)? error/i.test(reason) }
+  const details = { isInputOutputError: /\bi(nput)?\/o(utput)? error/i.test(reason), isDiskFull: /no space left/i.test(reason) }
   return new DwcpError('ERR_MACHINE_DISKS', `QEMU could not read or write the disk: ${reason.toLowerCase()}`, { details })
 }

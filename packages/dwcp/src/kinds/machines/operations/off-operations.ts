@@ -28,6 +28,8 @@ interface Chosen {
 }
 
 const SILENT = 'its node does not answer'
+/** A replica whose copy was deleted by itself never lists one. */
+const REPLICA_WAIT_MS = 10_000
 const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), isEqual: v.optional(v.boolean()), sizeBytes: Count }
 
 /** The operation that deletes disks, on all nodes that have some. */
@@ -167,6 +169,17 @@ function chooseDisks(
   })
 }
 
+/** A replica lists its copy only a moment after the machine has stopped. If it were missed, it would pass for the newest disks. */
+async function chooseWithReplicas(workload: WorkloadId, on: NodeId | undefined, context: OperationContext): Promise<readonly Chosen[]> {
+  const { disks, view } = context.fleet
+  const chosen = await chooseDisks(workload, on, context)
+  const keepers = on === undefined ? (context.runtime.ownership.known(workload)?.keepers ?? []) : []
+  const late = keepers.filter((node) => (node === context.node.id || view.isAlive(node)) && !chosen.some((one) => one.disks.node === node))
+  if (late.length === 0) return chosen
+  await view.until(() => late.every((node) => disks.heardOf(workload).all.some((one) => one.node === node)), REPLICA_WAIT_MS)
+  return chooseDisks(workload, on, context)
+}
+
 const silentError = ({ id, node }: NodeDisks): DwcpError =>
   new DwcpError('ERR_CORE_DISKS', `the newest disks of ${id} are on ${node}, which does not answer`, { details: { workload: id } })
 
@@ -190,7 +203,7 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
     await fleet.calls.call(node, request, signal)
   }
   const outcomes: { node: NodeId; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string | undefined }[] = []
-  const chosen = await chooseDisks(workload, on, context)
+  const chosen = await chooseWithReplicas(workload, on, context)
   const silent = chosen.filter(({ isAbandoned, isSilent }) => (on === undefined ? isSilent : isAbandoned))
   const isNoted = await giveUpSilent(workload, silent, context)
   for (const { disks, isAbandoned, isSilent, ...which } of chosen) {

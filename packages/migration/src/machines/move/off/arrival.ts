@@ -52,7 +52,7 @@ export class Arrival implements HostingTarget {
       return this.#target.prepare(manifest)
     }
     if (isOutdated && mark.disks !== 'copy') {
-      using _claim = this.#site.claim(manifest.workload)
+      using _claim = await this.#site.claimSoon(manifest.workload)
       await files.writeMark({ ...mark, run: manifest.requires['run'] })
     }
     await this.#running.prepare(manifest, onLikely)

@@ -6,7 +6,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { CopyCheck, CopyVerdict, DiskStore, HostedWorkload, WorkloadDisks, WorkloadId } from '@dwcp/interface'
 import { finalStateOf } from '../../disks/final-mark.js'
 import { amendLineage, type Lineage, readLineage, writeLineage } from '../../disks/lineage.js'
-import { machineError } from '../../errors.js'
+import { machineError, namingFullDisk } from '../../errors.js'
 import { MachineFiles } from '../../machine-files.js'
 import type { MachineSite } from '../../machine-site.js'
 import { readCopyRecord } from '../../primary/copy-record.js'
@@ -42,7 +42,9 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
 
   async writeNote(id: WorkloadId, note: string): Promise<void> {
     await this.#require(id)
-    await amendLineage(this.#site.filesOf(id), { id, note, failure: undefined, fault: undefined })
+    await amendLineage(this.#site.filesOf(id), { id, note, failure: undefined, fault: undefined }).catch((error: unknown) =>
+      Promise.reject(namingFullDisk(error, id, this.#site.directory)),
+    )
   }
 
   async open(id: WorkloadId): Promise<HostedWorkload> {
@@ -73,7 +75,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 
   async delete(id: WorkloadId): Promise<void> {
-    using _claim = this.#site.claim(id)
+    using _claim = await this.#site.claimSoon(id)
     const files = this.#site.filesOf(id)
     // What a crash leaves of them must not boot.
     await files.writeMark({ disks: 'copy', isArriving: true })

@@ -110,7 +110,7 @@ export class OffTarget implements HostingTarget {
     await requireSameDefinition(definition, requires)
     const listed = v.safeParse(Files, requires['files'])
     if (!listed.success) throw invalid('its list of files is malformed')
-    this.#claim = this.#site.claim(id)
+    this.#claim = await this.#site.claimSoon(id)
     await inspectOldCopy(this.#files, id, this.#formerRun)
     const { carried, media } = await findDrives(this.#files, id, launch)
     await requireSameMedia(async () => media, requires, definition.file)

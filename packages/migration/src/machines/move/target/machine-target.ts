@@ -18,7 +18,7 @@ import { filesOfBase } from '../../disks/disk-images.js'
 import { DiskRoom } from '../../disks/disk-room.js'
 import { arrivingLineage, type Lineage, writeLineage } from '../../disks/lineage.js'
 import { inspectOldCopy } from '../../disks/old-copy.js'
-import { machineError } from '../../errors.js'
+import { machineError, namingFullDisk } from '../../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../../guest/guest-pause.js'
 import type { MachineFiles, MachineRecord } from '../../machine-files.js'
@@ -223,7 +223,7 @@ export class MachineTarget implements HostingTarget {
     const { definition } = launch
     await requireSameDefinition(definition, requires)
     this.#site.network.requireCalls(id, definition)
-    this.#claim = this.#site.claim(id)
+    this.#claim = await this.#site.claimSoon(id)
     const files = this.#site.filesOf(id)
     const run = requires['run']
     if (run === undefined) throw invalid('it does not name its run')
@@ -377,7 +377,8 @@ export class MachineTarget implements HostingTarget {
     this.#importing = result
     try {
       return await result
-    } catch (error) {
+    } catch (cause) {
+      const error = namingFullDisk(cause, record.id, this.#site.directory)
       if (this.#connections.signal.aborted || (isDwcpError(error) && error.code !== 'ERR_MACHINE_QEMU')) throw error
       await sleep(LAST_WORDS_MS, undefined, { signal: qemu.qmp.closed }).catch(() => undefined)
       throw machineError(

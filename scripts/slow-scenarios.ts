@@ -63,7 +63,6 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/machines/durable.scenario.test.ts',
   'packages/dwcp/test/machines/host-shutdown.scenario.test.ts',
   'packages/dwcp/test/machines/lacking.scenario.test.ts',
-  'packages/dwcp/test/machines/model.scenario.test.ts',
   'packages/dwcp/test/machines/off-copies.scenario.test.ts',
   'packages/dwcp/test/machines/off-crashes.scenario.test.ts',
   'packages/dwcp/test/machines/off-drives.scenario.test.ts',

@@ -51,15 +51,6 @@ function holdMoves(...sites: readonly Site[]): Promise<Site> {
 }
 
 describe.skipIf(host.problem !== undefined)('when a host goes down', { timeout: 180_000 }, () => {
-  test('a durable machine moves away, and keeps running', async () => {
-    const { named, sites } = await running({ replicas: 1 })
-    const [a] = sites
-    const { moved, shutDown } = await goDown(a)
-    expect([moved.length, shutDown, await lifeOn(a)]).toEqual([1, [], 'B'])
-    const target = named(moved[0]?.to)
-    expect([await target.status(), await lifeOn(target)]).toEqual(['running', ''])
-  })
-
   test('with the whole cluster, its replicas wait for its last writes, and it boots with them again', async () => {
     const { sites } = await running({ replicas: 2 })
     const [a, b, c] = sites

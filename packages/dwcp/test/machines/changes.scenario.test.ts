@@ -105,4 +105,7 @@ test('a change that is taken back leaves the replica of a durable machine too', 
   expect(await lineage()).toContain('"next"')
   expect((await change(a, { memory: '16MiB' })).pending).toBeUndefined()
   expect(await lineage()).not.toContain('"next"')
+  expect((await change(a, {}, { durable: false })).ignored).toContain('keeps its present "durable"')
+  await change(a, { disk: '1GiB' })
+  expect((await change(a, { disk: '1MiB' })).ignored).toContain('no longer grows to 1GiB')
 })

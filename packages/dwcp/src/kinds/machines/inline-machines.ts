@@ -50,7 +50,10 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
     const found = started.isNew === false && declared === undefined ? findRunning() : undefined
     return { ...started, ...withoutUndefined({ ignored: found && ignoredOf(found, options) }) }
   }
-  if (!isChange && diskImage === undefined && declared?.inline === undefined) return run(plain)
+  if (!isChange && diskImage === undefined && declared?.inline === undefined) {
+    const kept = options.durable === false && declared === undefined && spec.useDisks === undefined ? findRunning() : undefined
+    return kept?.kind === MACHINE_KIND && kept.durable ? asFound(kept, options) : run(plain)
+  }
   const bytes = types.isUint8Array(diskImage) ? imageOf(diskImage) : diskImage
   if (bytes !== undefined) checkObject('diskImage', bytes, 'stream')
   const digest = bytes && (await digestOf(bytes, signal ?? new AbortController().signal))
@@ -66,8 +69,16 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
     const { ignored } = (await change(withoutUndefined({ disk, disks })).catch(() => undefined)) ?? {}
     return { ...started, ...withoutUndefined({ ignored }) }
   }
-  const { ignored, pending } = await change(inline)
-  const { epoch, node: owner, status = 'running' } = running
+  return asFound(running, options, await change(inline))
+}
+
+/** The result of a start that has found its machine on. */
+function asFound(
+  running: PublishedWorkload,
+  options: RunOptions,
+  { ignored, pending }: v.InferOutput<typeof Changed> = {},
+): StartedWorkload {
+  const { epoch, id, node: owner, status = 'running' } = running
   return {
     id,
     kind: MACHINE_KIND,

@@ -110,13 +110,21 @@ export function withoutShrinking(wanted: InlineOptions, present: InlineOptions, 
 /**
  * Says what a change asks of the disks in vain. A start script may go on naming a disk that has grown or is gone, so that is not refused.
  * @param sizes - The present size of each disk by its name, in bytes. It is 0 for one that has yet to be made, or was just taken out.
+ * @param waiting - The disks that it was to get. A smaller size takes a growth back.
  */
-export function unappliedIn(id: string, change: Change, sizes: ReadonlyMap<string, number>): string | undefined {
+export function unappliedIn(
+  id: string,
+  change: Change,
+  sizes: ReadonlyMap<string, number>,
+  waiting: InlineOptions['disks'],
+): string | undefined {
   const parts = disksIn(change).flatMap(({ name, size }) => {
     const sizeBytes = sizes.get(name)
     if (size === 'delete') return sizeBytes === undefined ? `${id} has no disk ${name} to delete` : []
     const isSmaller = sizeBytes !== undefined && Math.ceil(bytesOf(size) / MIB) * MIB < sizeBytes
-    return isSmaller ? `the disk ${name} of ${id} keeps its ${sizeText(sizeBytes)}, since a disk never shrinks` : []
+    const growth = waiting.find((one) => one.name === name && bytesOf(one.size) > (sizeBytes ?? 0))
+    const dropped = growth === undefined ? '' : `, and no longer grows to ${growth.size}`
+    return isSmaller ? `the disk ${name} of ${id} keeps its ${sizeText(sizeBytes)}, since a disk never shrinks${dropped}` : []
   })
   return parts.length > 0 ? parts.join('; ') : undefined
 }

@@ -92,7 +92,7 @@ export class NextDefinition {
     }
     const others = [...this.removedAtStart, ...waiting.disks.map((disk) => disk.name)].map((disk) => [disk, 0] as const)
     const known = new Map([...others, ...now.disks.map((disk, index) => [disk.name, sizes[index] ?? 0] as const)])
-    return withoutUndefined({ pending: this.pending, ignored: unappliedIn(id, change, known) })
+    return withoutUndefined({ pending: this.pending, ignored: unappliedIn(id, change, known, waiting.disks) })
   }
 
   /** @returns the `seeds` of the next start */

@@ -1,9 +1,11 @@
-import type { Term } from './entry.js'
 import type { CoreOptions } from './options.js'
 
 const HURRIED_SHARE = 1 / 32
-/** A leader that was late may be `ratio` times as late next time. That allowance halves in `halvingTimeouts` election timeouts. */
-const PATIENCE = { ratio: 3, halvingTimeouts: 15 }
+/**
+ * A second stall within `repeatTimeouts` election timeouts shows busy hosts. The next one may then be `ratio` times as long, if it comes
+ * within `lastingTimeouts`.
+ */
+const PATIENCE = { ratio: 3, repeatTimeouts: 15, lastingTimeouts: 5 }
 
 /** Says when a member campaigns, and until when it stays with the leader that it has heard. */
 export class ElectionTimer {
@@ -11,9 +13,12 @@ export class ElectionTimer {
   #nowMs = 0
   #dueMs = 0
   #heardLeaderMs = Number.NEGATIVE_INFINITY
-  /** The term of the last leader that was heard, and when that was. It outlasts a broken link. */
-  #heard: { readonly term: Term; readonly atMs: number } | undefined
-  #patience = { ms: 0, sinceMs: 0 }
+  /** When a leader was last heard. It outlasts a broken link. */
+  #lastMessageMs = Number.NEGATIVE_INFINITY
+  #hasTicked = false
+  /** When the last stall of this member or of a leader has ended. */
+  #stalledMs = Number.NEGATIVE_INFINITY
+  #patience = { ms: 0, untilMs: 0 }
   #random: number
   /** The part of the election timeout that the next wait takes. */
   #share = 1
@@ -33,13 +38,11 @@ export class ElectionTimer {
   }
 
   /**
-   * The election timeout, or more if a leader was late a short while ago. Otherwise a busy fleet would elect one late leader after the
-   * other. Leases and the refusal of votes keep the plain timeout, so one patient member holds no election up.
+   * The election timeout, or more while this member or its leaders keep stalling. Otherwise a busy fleet would elect one late leader after
+   * the other. Leases and the refusal of votes keep the plain timeout, so one patient member holds no election up.
    */
   get timeoutMs(): number {
-    const { electionTimeoutMs } = this.#options
-    const { ms, sinceMs } = this.#patience
-    return Math.max(electionTimeoutMs, ms * 2 ** ((sinceMs - this.#nowMs) / (PATIENCE.halvingTimeouts * electionTimeoutMs)))
+    return this.#nowMs < this.#patience.untilMs ? this.#patience.ms : this.#options.electionTimeoutMs
   }
 
   /** Whether it is time to campaign. */
@@ -68,23 +71,40 @@ export class ElectionTimer {
     return drift === undefined ? 0 : (electionTimeoutMs * (1 - drift)) / (1 + drift)
   }
 
-  tick(nowMs: number): void {
+  /** @returns whether this member has stalled since the last tick. */
+  tick(nowMs: number): boolean {
+    const gapMs = this.#hasTicked ? nowMs - this.#nowMs : 0
+    this.#hasTicked = true
     this.#nowMs = Math.max(this.#nowMs, nowMs)
     if (this.#heardLeaderMs === Number.POSITIVE_INFINITY) this.#restart()
+    return this.#noteStall(gapMs)
   }
 
-  heardLeader(term: Term): void {
-    if (this.#heard?.term === term) this.leaderWasLate(this.#nowMs - this.#heard.atMs - this.#options.heartbeatMs)
-    this.#heard = { term, atMs: this.#nowMs }
+  heardLeader(): void {
+    this.#lastMessageMs = this.#nowMs
     this.#restart()
   }
 
-  /** Notes that a leader which still lives, be it this member, has sent a heartbeat so much too late. */
-  leaderWasLate(lateMs: number): void {
-    const longestMs = this.#options.longestTimeouts * this.#options.electionTimeoutMs
+  /** Notes that a leader says that it has stalled. Silence alone does not count, since an outage of the network looks the same. */
+  leaderStalled(isReplaced: boolean): void {
+    const { electionTimeoutMs, heartbeatMs } = this.#options
+    this.#noteStall(isReplaced ? electionTimeoutMs + heartbeatMs : this.#nowMs - this.#lastMessageMs)
+  }
+
+  /** @returns whether a gap of this length, which has ended now, is a stall. */
+  #noteStall(gapMs: number): boolean {
+    const { electionTimeoutMs, heartbeatMs, longestTimeouts } = this.#options
+    const lateMs = gapMs - heartbeatMs
+    const longestMs = longestTimeouts * electionTimeoutMs
     const ms = Math.min(PATIENCE.ratio * lateMs, longestMs)
-    // A silence that no patience would have outlasted was an outage.
-    if (lateMs <= longestMs && ms > this.timeoutMs) this.#patience = { ms, sinceMs: this.#nowMs }
+    // No patience would have outlasted a longer gap.
+    if (ms <= electionTimeoutMs || lateMs > longestMs) return false
+    // Stalls that overlap have one cause, such as a pause of all hosts.
+    const calmMs = this.#nowMs - lateMs - this.#stalledMs
+    if (calmMs > 0 && calmMs < PATIENCE.repeatTimeouts * electionTimeoutMs)
+      this.#patience = { ms: Math.max(ms, this.timeoutMs), untilMs: this.#nowMs + PATIENCE.lastingTimeouts * electionTimeoutMs }
+    this.#stalledMs = this.#nowMs
+    return true
   }
 
   #restart(): void {

@@ -59,6 +59,13 @@ export class Leader {
     this.#proving ??= { round: this.#round, beganMs: this.#timer.nowMs }
   }
 
+  /** Lets the voters know that this member was late, and not the network. */
+  tellOfStall(): void {
+    const { id, log, ready, term } = this.#state
+    for (const to of this.#others.keys())
+      if (!log.configuration.learners.has(to)) ready.send({ from: id, to, term, kind: 'heartbeat', round: NO_ROUND, commitIndex: 0 })
+  }
+
   /** Finds the paced learners whose heartbeat is due. Call it once in each heartbeat interval. */
   paceLearners(): void {
     const { configuration } = this.#state.log

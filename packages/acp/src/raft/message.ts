@@ -47,3 +47,6 @@ export type Content =
 
 /** Whether only leaders send this kind of message. */
 export const isFromLeader = (kind: Message['kind']): boolean => kind === 'append' || kind === 'heartbeat' || kind === 'snapshot'
+
+/** A leader that has stalled first sends its voters a heartbeat that tells nothing else. */
+export const tellsOfStall = (message: Message): boolean => message.kind === 'heartbeat' && message.round === 0 && message.commitIndex === 0

@@ -23,7 +23,7 @@ export interface RaftOptions {
 }
 
 export interface CoreOptions extends RaftOptions {
-  /** While leaders are late, the election timeout may grow by up to this factor. */
+  /** While members keep stalling, the election timeout may grow by up to this factor. */
   readonly longestTimeouts: number
 }
 

@@ -7,7 +7,7 @@ import type { EntryLog } from './entry-log.js'
 import { answerHeartbeat, receiveEntries, receiveSnapshot } from './follower-log.js'
 import { Leader } from './leader.js'
 import { MemberState, type Recovered, type Role } from './member-state.js'
-import { isFromLeader, type Message } from './message.js'
+import { isFromLeader, type Message, tellsOfStall } from './message.js'
 import { type CoreOptions, RAFT_DEFAULTS } from './options.js'
 import { countVotes, type Index, isVoter, type MemberId } from './quorum.js'
 import type { Ready, ReadyBuilder, Write } from './ready-builder.js'
@@ -272,14 +272,14 @@ export class Raft {
 
   /** Tells the time. With leases, call it also right before each `step` and `ready`. @returns whether `ready` may have something new. */
   tick(timeMs: number): boolean {
-    this.#timer.tick(timeMs)
+    const hasStalled = this.#timer.tick(timeMs)
     const { nowMs } = this.#timer
     if (!this.#leader) {
       if (!this.#timer.isDue) return false
       this.#elections.campaign(true, false)
       return true
     }
-    this.#timer.leaderWasLate(nowMs - this.#heartbeatMs)
+    if (hasStalled) this.#leader.tellOfStall()
     if (nowMs >= this.#majorityCheckMs + this.#timer.timeoutMs) {
       this.#majorityCheckMs = nowMs
       // A leader that no majority answers steps down. Otherwise clients would wait here while another leader decides.
@@ -300,6 +300,7 @@ export class Raft {
   step(message: Message): void {
     const { from, kind, term } = message
     if (kind === 'vote' && !message.isTransfer && this.#timer.isHeldByLease) return
+    if (tellsOfStall(message)) this.#timer.leaderStalled(term < this.#state.term)
     if (term > this.#state.term) {
       // A member that hears a leader refuses to vote. Otherwise a removed or isolated member could depose leaders again and again.
       if (kind === 'vote' && !message.isTransfer && this.#hearsLeader) return
@@ -308,8 +309,6 @@ export class Raft {
     } else if (term < this.#state.term) {
       // The answer tells an outdated leader or candidate the current term.
       const reply = { from: this.id, to: from, term: this.#state.term }
-      // The leader that was replaced still lives, so it was only late.
-      if (kind === 'heartbeat') this.#timer.leaderWasLate(this.#options.electionTimeoutMs)
       if (isFromLeader(kind)) this.#ready.send({ ...reply, kind: 'heartbeat-reply', round: 0 })
       else if (kind === 'vote') this.#ready.send({ ...reply, kind: 'vote-reply', isPreVote: message.isPreVote, isGranted: false })
       return
@@ -396,7 +395,7 @@ export class Raft {
   #noteLeader(from: MemberId): void {
     if (this.#state.role !== 'follower') this.#becomeFollower(this.#state.term, from)
     this.#state.leaderId = from
-    this.#timer.heardLeader(this.#state.term)
+    this.#timer.heardLeader()
   }
 
   #append(payload: Payload): Proposed {

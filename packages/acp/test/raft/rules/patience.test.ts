@@ -1,10 +1,11 @@
-// A leader that was late a short while ago gets more time.
+// Leaders that keep stalling get more time, and no others do.
 import { expect, test } from 'vitest'
 import { Stage, TIMEOUT_MS } from '../stage.ts'
 import { alone, append, leading, vote } from './said.ts'
 
 const PATIENT = { longestTimeouts: 8 }
 const STEP_MS = 50
+const STALLED = { from: 'b', to: 'a', term: 1, kind: 'heartbeat', round: 0, commitIndex: 0 } as const
 
 function msUntil(stage: Stage, role: string) {
   let ms = 0
@@ -12,41 +13,50 @@ function msUntil(stage: Stage, role: string) {
   return ms
 }
 
-/** A follower that has heard a leader after each of these gaps. */
-function follower(gapsMs: readonly number[], termAt = (_at: number) => 1) {
+type Gap = readonly [cause: 'network' | 'leader' | 'follower' | 'both', ms: number]
+
+const calm = (ms: number): readonly Gap[] => Array.from({ length: ms / 100 }, () => ['network', 100])
+const twice = (gap: Gap, calmMs = 1000): readonly Gap[] => [gap, ...calm(calmMs), gap]
+
+/** A follower that has heard its leader after each of these gaps. */
+function follower(gaps: readonly Gap[]) {
   const stage = alone([], undefined, PATIENT)
-  for (const [at, gapMs] of [0, ...gapsMs].entries()) {
-    stage.pass('a', gapMs)
-    stage.tell(append(termAt(at), [0, 0]))
+  for (const [cause, ms] of [...calm(100), ...gaps]) {
+    const stepMs = cause === 'follower' || cause === 'both' ? ms : STEP_MS
+    for (let passedMs = 0; passedMs < ms; passedMs += stepMs) stage.pass('a', stepMs)
+    if (cause === 'leader' || cause === 'both') stage.tell(STALLED)
+    stage.tell(append(1, [0, 0]))
   }
   return stage
 }
 
-test.each([
-  ['was punctual', [100, 200, 100], 1],
-  ['was late', [1100], 3],
-  ['was very late', [7000], 8],
-  ['was late a minute ago', [7000, ...Array.from({ length: 600 }, () => 100)], 1],
-  ['was cut off', [20_000], 1],
-])('a follower whose leader %s waits as long as that calls for', (_, gapsMs, timeouts) => {
-  const waitedMs = msUntil(follower(gapsMs), 'asking')
+test.each<[string, readonly Gap[], number]>([
+  ['punctual heartbeats', calm(300), 1],
+  ['outages of the network', [...twice(['network', 3000]), ...twice(['network', 900])], 1],
+  ['one stall of its leader', [['leader', 3000]], 1],
+  ['one pause of all hosts', [['both', 3000]], 1],
+  ['two stalls of its leader', twice(['leader', 1100]), 3],
+  ['two stalls of its own', twice(['follower', 1100]), 3],
+  ['two long stalls', twice(['leader', 7000]), 8],
+  ['two stalls that are far apart', twice(['leader', 3000], 20_000), 1],
+  ['stalls that have ended 5 s ago', [...twice(['leader', 7000]), ...calm(5000)], 1],
+  ['two suspensions', twice(['leader', 20_000]), 1],
+])('after %s, a follower waits as long as that calls for', (_, gaps, timeouts) => {
+  const waitedMs = msUntil(follower(gaps), 'asking')
   expect(waitedMs).toBeGreaterThanOrEqual(timeouts * TIMEOUT_MS)
   expect(waitedMs).toBeLessThanOrEqual(2 * timeouts * TIMEOUT_MS)
 })
 
-test('the time that it took to replace a dead leader makes nobody patient', () => {
-  const stage = follower([2500], (at) => at + 1)
-  expect(msUntil(stage, 'asking')).toBeLessThanOrEqual(2 * TIMEOUT_MS)
-})
-
 test('a patient follower still votes after one election timeout', () => {
-  const stage = follower([7000])
+  const stage = follower(twice(['leader', 7000]))
   stage.pass('a', TIMEOUT_MS)
   expect(stage.tell(vote(2, [0, 0], { from: 'c', isPreVote: true }))).toMatchObject([{ isGranted: true }])
 })
 
-test('a leader that has stalled gives its followers more time, and still steps down without them', () => {
+test('a leader that keeps stalling says so, gives its followers more time, and still steps down without them', () => {
   const stage = leading([], undefined, PATIENT)
+  stage.pass('a', 1600)
+  expect(stage.messages).toContainEqual({ ...STALLED, from: 'a', to: 'b' })
   stage.pass('a', 1600)
   expect(msUntil(stage, 'follower')).toBeGreaterThan(2 * TIMEOUT_MS)
 })

@@ -34,7 +34,9 @@ export class CheckpointSchedule {
     this.#coveredMs = -replayMs
   }
 
+  /** One that has failed is due again, whatever it was taken for, since its error is reported until one succeeds. */
   isDue(logBytes: number): boolean {
+    if (this.error !== undefined) return true
     const dueMs = Math.max(this.#settings.replayMs, WORK_PER_PAUSE * this.cost.pauseMsTotal)
     return logBytes >= this.#settings.logBytes || this.busyMs - this.#coveredMs >= dueMs
   }

@@ -23,10 +23,11 @@ interface CheckpointerParts {
   instance(): Instance | Sleeper
   /** Runs a task while nothing else reads or writes a checkpoint, or replaces the instance. */
   exclusive(task: () => Promise<void>): Promise<void>
-  /** Called when a checkpoint that was due has been written or has failed. */
+  /** Called when a checkpoint has failed, or one that was due has been written. */
   review(): void
 }
 
+type Write = Parameters<CheckpointSchedule['take']>[0]
 type Amend = (state: CheckpointState) => CheckpointState
 
 const RETRY_MS = 500
@@ -43,7 +44,7 @@ export class Checkpointer {
   /** Writes the pages that have changed. The caller has the workload's turn. */
   take(amend?: Amend): Promise<void> {
     const { disk, epoch, files, runtime, schedule } = this.#parts
-    const write: Parameters<CheckpointSchedule['take']>[0] = async (cost, isRepeated) => {
+    const write: Write = async (cost, isRepeated) => {
       // If the files were damaged meanwhile, the memory is the only good copy on this node, and all of it is written anew.
       const instance = this.#parts.instance()
       const base = instance.hasBase && !isDamage(schedule.error) ? disk.state.memoryDigest : undefined
@@ -55,7 +56,7 @@ export class Checkpointer {
         'a checkpoint was taken',
       )
     }
-    return files.run(() => schedule.take(write))
+    return files.run(() => this.#write(write))
   }
 
   /** Writes all pages to new files. The caller has the workload's turn. @returns false if some are only in the damaged ones */
@@ -75,14 +76,14 @@ export class Checkpointer {
     // No record leads to this index, so no disk gets past it without the checkpoint, and no record is replayed by other code.
     next.startIndex = disks.index + 1
     const parts = next.checkpoint(this.#parts.epoch)
-    return this.#parts.schedule.take(() => disks.checkpoint(parts))
+    return this.#write(() => disks.checkpoint(parts))
   }
 
   /** Writes what has changed in an instance that has got another module, and that module. Its index is like that of a first one. */
   takeWithModule(instance: Instance): Promise<void> {
-    const { disk, epoch, schedule } = this.#parts
+    const { disk, epoch } = this.#parts
     instance.startIndex++
-    return schedule.take((cost) =>
+    return this.#write((cost) =>
       this.#parts
         .disks()
         .checkpoint(instance.checkpoint(epoch, { base: disk.state.memoryDigest, isRepeated: false, cost, hasModule: true })),
@@ -107,7 +108,6 @@ export class Checkpointer {
       await this.#parts.exclusive(() => this.take())
     } catch (error) {
       if (!isRepeated && !ending.aborted) this.warn(error)
-      this.#parts.review()
       await sleepUntilAborted(systemClock, RETRY_MS, ending)
     }
     this.#isAtWork = false
@@ -117,6 +117,16 @@ export class Checkpointer {
   warn(error: unknown): void {
     const { disk, runtime } = this.#parts
     runtime.logger.warn({ workload: disk.id, error }, 'a checkpoint could not be written; the log still has every answer')
+  }
+
+  async #write(write: Write): Promise<void> {
+    try {
+      await this.#parts.schedule.take(write)
+    } catch (error) {
+      // An idle program would give no other occasion to repeat it.
+      this.#parts.review()
+      throw error
+    }
   }
 }
 

@@ -115,6 +115,7 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
   }
   const { addresses, open } = linksTo(options)
   const requester = new Requester(addresses, {
+    staysLinked: true,
     open,
     clusters: new Map(Object.entries(options.clusters ?? {}).map(([name, access]) => [name, linksTo(checkCluster(name, access, id))])),
     claimedName: tls ? undefined : id,

@@ -15,6 +15,7 @@ import {
 } from '../workloads/request-messages.js'
 import { KnownHomes } from './known-homes.js'
 import type { NodeLink, OpenLink } from './node-link.js'
+import { StandingLink } from './standing-link.js'
 
 /** What a client learns from its nodes. */
 interface NodeListener<Reply = WorkloadReply> {
@@ -27,6 +28,7 @@ interface NodeListener<Reply = WorkloadReply> {
 interface KnownNodeParts {
   readonly dial: (node: KnownNode) => Promise<void>
   readonly listener: NodeListener<NodeReply>
+  readonly onUnlink: () => void
   readonly clock: Clock
 }
 
@@ -105,7 +107,9 @@ export class KnownNode {
       if (reply !== undefined) listener.onReply(this, reply)
     })
     void link.closed.then(() => {
-      if (this.link === link) this.link = undefined
+      if (this.link !== link) return
+      this.link = undefined
+      this.#parts.onUnlink()
     })
     listener.onLink(this)
   }
@@ -137,15 +141,35 @@ export class KnownNodes {
   readonly #homes = new KnownHomes((home) => this.#all.find((node) => node.isFromUser && node.name === home)?.address)
   #all: readonly KnownNode[]
 
-  constructor(addresses: readonly Address[], parts: { readonly open: OpenLink; readonly listener: NodeListener; readonly clock: Clock }) {
-    const { open, listener, clock } = parts
+  /** @param parts - With `staysLinked`, it follows the nodes to new addresses. A node's own client needs no such help. */
+  constructor(
+    addresses: readonly Address[],
+    parts: { readonly open: OpenLink; readonly listener: NodeListener; readonly clock: Clock; readonly staysLinked?: boolean | undefined },
+  ) {
+    const { open, listener, clock, staysLinked } = parts
+    const standing = new StandingLink({
+      isLinked: () => this.#all.some(({ link }) => link !== undefined),
+      dial: ({ address, name }) => void this.find(name, address)?.reach(),
+      clock,
+      signal: this.#closing.signal,
+    })
+    const onLink = (node: KnownNode): void => {
+      if (staysLinked && node.link?.takesBatches) node.send(encodeMessage({ kind: 'contacts' }))
+      listener.onLink(node)
+    }
     const onReply = (node: KnownNode, reply: NodeReply): void => {
       if (reply.kind === 'homes') this.#homes.learn(reply)
       else if (reply.kind === 'standbys') this.#learn(node, reply)
+      else if (reply.kind === 'contacts') standing.learn(node.address, reply.nodes)
       else listener.onReply(node, reply)
     }
     this.#open = open
-    this.#parts = { dial: (node) => this.#dial(node), listener: { ...listener, onReply }, clock }
+    this.#parts = {
+      dial: (node) => this.#dial(node),
+      listener: { ...listener, onLink, onReply },
+      onUnlink: () => void standing.restore(),
+      clock,
+    }
     this.#all = addresses.map((address) => new KnownNode({ address }, this.#parts))
   }
 

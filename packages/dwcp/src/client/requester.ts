@@ -34,6 +34,8 @@ interface RequesterOptions {
   readonly clusters?: ReadonlyMap<string, ClusterLinks>
   /** The client's name, if nothing proves it, so that it may take others. */
   readonly claimedName?: string | undefined
+  /** Whether it keeps a link to some node of its own cluster while it is idle. */
+  readonly staysLinked?: boolean
   readonly clock: Clock
   readonly resendMs?: number | undefined
   readonly maxOpenRequests?: number | undefined
@@ -59,13 +61,13 @@ export class Requester {
 
   constructor(
     addresses: readonly Address[],
-    { open, clusters, claimedName, clock, resendMs = 100, maxOpenRequests = MAX_OPEN_REQUESTS }: RequesterOptions,
+    { open, clusters, claimedName, staysLinked, clock, resendMs = 100, maxOpenRequests = MAX_OPEN_REQUESTS }: RequesterOptions,
   ) {
     const instance = randomBytes(12).toString('base64url')
     const last = { sequence: 0, lane: 0 }
     this.#parts = {
       instance,
-      nodes: this.#nodesOf({ addresses, open }, clock),
+      nodes: this.#nodesOf({ addresses, open }, clock, staysLinked),
       clusters: new Map([...(clusters ?? [])].map(([name, links]) => [name, this.#nodesOf(links, clock)])),
       clock,
       resendMs,
@@ -134,7 +136,7 @@ export class Requester {
     await Promise.all([this.#parts.nodes, ...this.#parts.clusters.values()].map((nodes) => nodes.close()))
   }
 
-  #nodesOf({ addresses, open }: ClusterLinks, clock: Clock): KnownNodes {
+  #nodesOf({ addresses, open }: ClusterLinks, clock: Clock, staysLinked?: boolean): KnownNodes {
     const asking = (workload: WorkloadId): RequestQueue | undefined => {
       const queue = this.#queues.get(workload)
       return queue?.nodes === nodes ? queue : undefined
@@ -142,6 +144,7 @@ export class Requester {
     const nodes: KnownNodes = new KnownNodes(addresses, {
       open,
       clock,
+      staysLinked,
       listener: {
         onLink: (node) => {
           for (const queue of this.#queues.values()) if (queue.nodes === nodes) queue.onLink(node)

@@ -5,6 +5,7 @@ import { hasStatements } from '../links/statement-store.js'
 import { serveStatements } from '../membership/client-statements.js'
 import { membersOf } from '../membership/group-members.js'
 import { ProgramErrors } from '../workloads/program-errors.js'
+import { MAX_STANDBYS } from '../workloads/request-messages.js'
 import { openRequestServer, type RequestServer } from '../workloads/request-server.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -60,6 +61,14 @@ export function serveRequests(context: NodeContext, runtime: Runtime, { locate, 
         const connected = peers.nodes().filter((peer) => network.isConnected(peer))
         return [...(ownership.known(workload)?.keepers ?? []), ...(group ? membersOf(group.group) : []), ...connected]
       },
+      contacts: () =>
+        (group ? membersOf(group.group) : view.alive())
+          .filter((name) => name !== transport.self && view.isAlive(name) && !view.metadata(name)?.isHidden)
+          .slice(0, MAX_STANDBYS)
+          .flatMap((name) => {
+            const known = view.member(name)?.address
+            return known === undefined ? [] : [{ name, address: { host: known.host, port: known.port } }]
+          }),
       ownership,
       isAgreed: group !== undefined,
     }),
@@ -70,5 +79,6 @@ export function serveRequests(context: NodeContext, runtime: Runtime, { locate, 
   })
   // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
   phases.follow(({ workload, phase }) => (phase === undefined || phase === 'done') && server.notifyMoved(workload))
+  view.changes.follow(({ kind }) => kind === 'nodes' && server.notifyContacts())
   return client.requester
 }

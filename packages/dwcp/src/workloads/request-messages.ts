@@ -44,6 +44,15 @@ export interface StandbyReply extends StandbyQuestion {
   readonly nodes: readonly NodePlace[]
 }
 
+/** Asks where other nodes of the cluster listen. The node replies now, and after each change. Nodes of former versions ignore it. */
+interface ContactsQuestion {
+  readonly kind: 'contacts'
+}
+
+interface ContactsReply extends ContactsQuestion {
+  readonly nodes: readonly NodePlace[]
+}
+
 /** A node and where it listens. */
 export interface NodePlace {
   readonly name: NodeId
@@ -58,7 +67,7 @@ export interface HomesNotice {
 }
 
 /** All that a node sends to a client on {@link WORKLOAD_CHANNEL}. */
-export type NodeReply = WorkloadReply | StandbyReply | HomesNotice
+export type NodeReply = WorkloadReply | StandbyReply | ContactsReply | HomesNotice
 
 /** The most nodes in a {@link StandbyReply}. One that is alive is enough, since it names the owner. */
 export const MAX_STANDBYS = 8
@@ -69,7 +78,7 @@ interface LocateQuestion {
   readonly workload: WorkloadId
 }
 
-type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion | LocateQuestion
+type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion | ContactsQuestion | LocateQuestion
 
 /** What a node knows of a workload that nobody runs: it has ended, it was lost with its process or its last copy, or nothing is known of it. */
 export interface Fate {
@@ -112,6 +121,7 @@ export const parseQuestion: MessageParser<Question> = messageParser(
     v.strictObject({ kind: v.literal('ask'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('fate'), ...subject, round: Count }),
     v.strictObject({ kind: v.literal('standbys'), workload: Name }),
+    v.strictObject({ kind: v.literal('contacts') }),
     v.strictObject({ kind: v.literal('locate'), workload: Name }),
   ]),
 )
@@ -132,6 +142,7 @@ export const parseReply: MessageParser<NodeReply> = messageParser(
       reason: v.exactOptional(Text),
     }),
     v.strictObject({ kind: v.literal('standbys'), workload: Name, nodes: Places }),
+    v.strictObject({ kind: v.literal('contacts'), nodes: Places }),
     v.object({ kind: v.literal('homes'), node: Name, homes: Places }),
   ]),
 )

@@ -17,6 +17,8 @@ export interface RequestServer extends Disposable {
   serveOwn(link: CallerLink): (channel: string, message: Uint8Array) => void
   /** Tells the clients that wait for `workload` where it is now. */
   notifyMoved(workload: WorkloadId): void
+  /** Tells the clients where other nodes listen, if that has changed. */
+  notifyContacts(): void
 }
 
 interface RequestServerParts extends RequestHandlerParts, Omit<WhereaboutsParts, 'find'> {
@@ -60,6 +62,10 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
   const takeQuestion = (caller: Caller, bytes: Uint8Array): boolean => {
     const question = parseQuestion(bytes)
     if (question === undefined || closing.signal.aborted) return false
+    if (question.kind === 'contacts') {
+      if (handler.refusalOf(caller) === undefined) whereabouts.followContacts(caller)
+      return true
+    }
     const { kind, workload } = question
     // A client of a former version asks by repeating its request.
     if ((kind === 'locate' || kind === 'ask') && handler.refusalOf(caller) === undefined) parts.onSought?.(workload)
@@ -138,6 +144,7 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
       const caller = new Caller({ ...link, isOwn: true }, clock, markOf)
       return (channel, bytes) => (channel === CALLS_CHANNEL ? takeCalls(caller, bytes, () => true) : void takeQuestion(caller, bytes))
     },
+    notifyContacts: () => whereabouts.notifyContacts(),
     notifyMoved: (workload) => whereabouts.notifyMoved(workload),
     [Symbol.dispose]() {
       closing.abort()

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { withoutUndefined } from '@dwcp/base'
 import { type Address, decodeEnding, type Grant, type NodeId, type Ownership, type WorkloadId } from '@dwcp/interface'
 import { setBounded } from '../links/bounded-map.js'
@@ -24,6 +25,8 @@ export interface WhereaboutsParts {
   readonly homes: (node: NodeId) => readonly NodePlace[]
   /** The nodes that may take a workload over or know who has, best first. Undefined unless it is a durable workload of this node. */
   readonly standbys: (workload: WorkloadId) => readonly NodeId[] | undefined
+  /** Some other nodes that are alive, and through which a client could reach the workloads. */
+  readonly contacts: () => readonly NodePlace[]
   readonly ownership: Pick<Ownership, 'current'> & { known(workload: WorkloadId): Grant | undefined }
   /** Why a name is no workload's, if it is that of a spec. */
   readonly whyNotOne: (name: string) => string | undefined
@@ -43,6 +46,8 @@ export class Whereabouts {
   readonly #waiting = new Map<WorkloadId, Set<Caller>>()
   /** The latest clients of durable workloads. They hear of a move even if they are idle, since this node may be gone when they ask. */
   readonly #followers = new Map<Caller, Set<WorkloadId>>()
+  /** The contacts that each client was last told. */
+  readonly #told = new Map<Caller, readonly NodePlace[]>()
   #held = 0
 
   constructor(self: NodeId, parts: WhereaboutsParts) {
@@ -115,9 +120,20 @@ export class Whereabouts {
     setBounded(this.#followers, caller, (this.#followers.get(caller) ?? new Set<WorkloadId>()).add(workload))
   }
 
+  /** Tells a client where other nodes listen, now and in {@link Whereabouts.notifyContacts}. */
+  followContacts(caller: Caller): void {
+    setBounded(this.#told, caller, [])
+    this.#tellContacts([caller])
+  }
+
+  notifyContacts(): void {
+    if (this.#told.size > 0) this.#tellContacts(this.#told.keys())
+  }
+
   /** Forgets a client that has gone. */
   forget(caller: Caller): void {
     this.#followers.delete(caller)
+    this.#told.delete(caller)
   }
 
   /** Tells the clients that wait for `workload` where it is now. */
@@ -128,6 +144,15 @@ export class Whereabouts {
     if (there === undefined) return
     for (const caller of callers) this.#tellMoved(caller, workload, there)
     for (const [caller, followed] of this.#followers) if (followed.delete(workload)) this.#tellStandbys(caller, workload, [there.owner])
+  }
+
+  #tellContacts(callers: Iterable<Caller>): void {
+    const nodes = this.#parts.contacts()
+    for (const caller of callers) {
+      if (isDeepStrictEqual(this.#told.get(caller), nodes)) continue
+      this.#told.set(caller, nodes)
+      caller.reply({ kind: 'contacts', nodes })
+    }
   }
 
   #tellMoved(caller: Caller, workload: WorkloadId, there: WorkloadLocation): void {

@@ -17,7 +17,7 @@ export const SUSPICION_INTERVALS = 2
 export const GONE_AFTER_MS: number = (1 + SUSPICION_INTERVALS) * PROBE_INTERVAL_MS
 /** A voter that hears no leader for one to two times this long starts an election. @alias */
 export const ELECTION_TIMEOUT_MS: number = LATE_MS
-/** While leaders are late, the election timeout grows to at most so many times its length. */
+/** While voters keep stalling, the election timeout grows to at most so many times its length. */
 export const ELECTION_TIMEOUTS_MAX = 8
 /** How long QEMU may take for a command, while it still answers others. */
 export const QEMU_COMMAND_MS: number = 3 * HANG_MS
@@ -26,6 +26,11 @@ export const QEMU_COMMAND_MS: number = 3 * HANG_MS
 export const HEARTBEAT_MS: number = LATE_MS / 4
 /** The default of `failoverAfterMs`: for how long an owner may be silent. */
 export const FAILOVER_AFTER_MS: number = 3 * LATE_MS
+/**
+ * The values of `failoverAfterMs` for which the limits keep their order. Below, a cut link or an election may cause a needless failover.
+ * Above, a silent host is noticed later than a disk that hangs. All others work too.
+ */
+export const ORDERED_FAILOVER_MS: { readonly min: number; readonly max: number } = { min: 2.5 * LATE_MS, max: HANG_MS }
 /** After its connection has ended, an owner that lives has this long to send another heartbeat. Machines wait for silence instead. */
 export const DISCONNECTED_MS: number = HEARTBEAT_MS + 50
 /** Each replica tries to take over this much later than the one before it. @alias */
@@ -49,3 +54,11 @@ export const replicaSilenceMs = (failoverAfterMs: number): number => Math.max(LA
 export const cutOffLimitMs = (failoverAfterMs: number): number => Math.max(STALL_MS, failoverAfterMs)
 /** An owner resigns this long after it has learned that its disk or its workload hangs, which has been silent for a while by then. */
 export const stuckLimitMs = (failoverAfterMs: number): number => Math.max(0, failoverAfterMs - HANG_MS)
+
+/** The warning for a `failoverAfterMs` outside of {@link ORDERED_FAILOVER_MS}. */
+export function failoverWarning(afterMs: number = FAILOVER_AFTER_MS): string | undefined {
+  const { max, min } = ORDERED_FAILOVER_MS
+  if (afterMs < min) return `a failover after ${afterMs} ms is below ${min} ms, so a cut link or an election may cause a needless one`
+  if (afterMs <= max) return undefined
+  return `a failover after ${afterMs} ms is above ${max} ms, so it also delays the one from a disk that hangs, and a silent replica holds answers up for a third of that time`
+}

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { Readable } from 'node:stream'
-import { writeWholeFile } from '@dwcp/base'
+import { failoverWarning, writeWholeFile } from '@dwcp/base'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
@@ -132,6 +132,8 @@ export function addStartCommands(program: Command): void {
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
       if (status.pending) output.line(`  ${status.pending}`)
+      const warning = status.isNew === false ? undefined : failoverWarning(durable?.takeOverMs)
+      if (warning) printWarning(warning)
       if (status.ignored) printWarning(status.ignored)
       if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
       if (status.whyEmulated) printWarning(`${status.id} ${emulationText(status.whyEmulated)}`)

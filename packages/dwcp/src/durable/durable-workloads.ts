@@ -25,7 +25,7 @@ import { endOwned } from './end-owned.js'
 import { keeperOptions } from './keeper-options.js'
 import { LoadedWorkloads, type Primary, waitsForKeeper } from './loaded-workloads.js'
 import { ReplicaStores } from './replica-stores.js'
-import { needsIn } from './settings.js'
+import { needsIn, warnOfFailover } from './settings.js'
 import { untilKnown } from './until-known.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
@@ -183,6 +183,7 @@ export class DurableWorkloads implements AsyncDisposable {
     } finally {
       if (givenUp !== undefined) await unlessLate(clock, GIVE_UP_MS, givenUp)
     }
+    warnOfFailover(this.#parts.logger, id, settings)
     await this.keepers?.copied(id)
   }
 

@@ -1,4 +1,6 @@
 import type { Group } from '@dwcp/acp'
+import { failoverWarning } from '@dwcp/base'
+import type { Logger, WorkloadId } from '@dwcp/interface'
 import { type DurableSettings, durableSettings } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { type Needs, NeedsSchema } from '../fleet/fleet-messages.js'
@@ -15,6 +17,11 @@ export function withStoredNames({ failoverAfterMs, ...options }: DurableOptions)
   if (failoverAfterMs === undefined) return options
   if (options.takeOverMs !== undefined) throw new RangeError('takeOverMs is the deprecated name of failoverAfterMs: give only one')
   return { ...options, takeOverMs: failoverAfterMs }
+}
+
+export function warnOfFailover(logger: Logger, workload: WorkloadId, { takeOverMs }: DurableSettings): void {
+  const warning = failoverWarning(takeOverMs)
+  if (warning !== undefined) logger.warn({ workload }, warning)
 }
 
 /** How many replicas a workload gets for which nobody has named a number. */

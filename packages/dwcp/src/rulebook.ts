@@ -80,6 +80,8 @@ export interface NodeRules {
   isBeforeMigrations?(workload: WorkloadId, program: string): Promise<boolean>
   /** Undefined unless a spec declares the workload. */
   declaredOf?(workload: WorkloadId): DeclaredWorkload | undefined
+  /** Whether the spec of this node drains it. */
+  isDrained?(): boolean
   /** Whether some shards of a program are in another cluster, or on their way. Calls between its shards then wait. */
   isSplit?(program: WorkloadId): boolean
   /** The workloads that the spec of this name declares with `count`. */
@@ -164,6 +166,7 @@ export class Rulebook implements NodeRules {
     this.#rules?.isBeforeMigrations?.(workload, program) ?? false
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly declaredOf: NonNullable<NodeRules['declaredOf']> = (workload) => this.#rules?.declaredOf?.(workload)
+  readonly isDrained: NonNullable<NodeRules['isDrained']> = () => this.#rules?.isDrained?.() ?? false
   readonly isSplit: NonNullable<NodeRules['isSplit']> = (program) => this.#rules?.isSplit?.(program) ?? false
   readonly countedBy: NonNullable<NodeRules['countedBy']> = (spec) => this.#rules?.countedBy?.(spec)
   readonly workloadsOf: NonNullable<NodeRules['workloadsOf']> = (name) => this.#rules?.workloadsOf?.(name)

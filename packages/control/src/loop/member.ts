@@ -45,8 +45,7 @@ export class Member {
     const repeat = (work: () => Promise<unknown>): Promise<void> => rounds.repeat(TICK_MS, async () => !contents.isPaused && work())
     const obey = async (): Promise<void> => {
       for await (const _ of store.changes(store.closing)) {
-        const { spec } = contents.spec('node', node.id) ?? {}
-        const isDrained = spec?.kind === 'node' && spec.drain === true
+        const isDrained = isDrainedBySpec(this.#parts)
         if (contents.isPaused || isDrained === this.#isDrained) continue
         this.#isDrained = isDrained
         node.fleet.setDraining(isDrained)
@@ -144,6 +143,11 @@ export class Member {
   }
 }
 
+function isDrainedBySpec({ contents, node }: Parts): boolean {
+  const { spec } = contents.spec('node', node.id) ?? {}
+  return spec?.kind === 'node' && spec.drain === true
+}
+
 const isNear = (one: NodeResources, other: NodeResources | undefined): boolean =>
   other !== undefined && RESOURCES.every((name) => Math.max(one[name], other[name]) <= CHANGE_RATIO * Math.min(one[name], other[name]))
 
@@ -200,6 +204,7 @@ export function nodeRules(parts: Parts): NodeRules {
       const optional = withoutUndefined({ inline: inlineOptionsOf(spec), isOneOfMany: contents.declared.size > FEW_WORKLOADS || undefined })
       return { stopped, replicas, nodeLabels, healthMethod: health?.method, ...optional, ...(image !== undefined && { isImage: true }) }
     },
+    isDrained: () => isDrainedBySpec(parts),
     isSplit: (program) =>
       [...contents.handOvers].some(([name, { awayAt, open }]) => programOfShard(name) === program && (awayAt ?? open) !== undefined),
     countedBy(name) {

@@ -195,7 +195,10 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({}),
     result: v.null(),
-    async handle(_args, { node }) {
+    async handle(_args, { context: { rules }, node, signal }) {
+      await rules.refresh('', signal)
+      if (rules.isDrained())
+        throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${node.id} drains it: take "drain" out of that spec, and apply it`)
       node.fleet.setDraining(false)
       return null
     },

@@ -1,4 +1,4 @@
-import { encodeEnding } from '@dwcp/interface'
+import { DwcpError, encodeEnding } from '@dwcp/interface'
 import { createWorld, explore, type SimNode, weather } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import {
@@ -96,6 +96,16 @@ test('a node that refuses a start is left out for a while, which grows', () => {
   const memos = new Map([['w-0', memoAfter({ ...first, memo: once }, new Error('no definition'), 0) as Memo]])
   expect(planAfter(1999, [shop(1, 0)], [node('a')], [], { memos }).workloads.get('w-0')?.why).toContain('a: no definition')
   expect(words(planAfter(2000, [shop(1, 0)], [node('a')], [], { memos }))).toEqual(['start w-0 a'])
+})
+
+test('a program that one node cannot run goes to the next, and is given up when all have refused it', () => {
+  const planWith = (memo?: Memo): Plan =>
+    planAfter(0, [shop(1, 0)], [node('a'), node('b')], [], { memos: new Map(memo && [['w-0', memo]]) })
+  const refuse = ({ actions: [action] }: Plan): Memo | undefined =>
+    action && memoAfter(action, new DwcpError('ERR_MIGRATION_UNSUPPORTED', 'too new'), 0)
+  const second = planWith(refuse(planWith()))
+  expect(words(second)).toEqual(['start w-0 b'])
+  expect(planWith(refuse(second)).actions).toMatchObject([{ action: 'give up', memo: { gaveUp: 'it cannot start: too new' } }])
 })
 
 test('a full node beside an empty one is relieved, after a moment, by two moves at a time', () => {

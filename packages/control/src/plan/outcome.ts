@@ -8,9 +8,9 @@ const RETRY_MS_MAX = 300_000
 /** A bad release serves until its rollback passes, so that must follow soon when a node or a link has recovered. */
 const BACK_RETRY_MS_MAX = 10_000
 const REASON_LENGTH_MAX = 500
-const REFUSALS_KEPT = 16
+export const REFUSALS_KEPT = 16
 /** After these errors no node will run the program. */
-const HOPELESS = /^ERR_(MIGRATION_UNSUPPORTED|WORKLOAD_TRAPPED|CONTROL_PROGRAM)$/
+const HOPELESS = /^ERR_(WORKLOAD_TRAPPED|CONTROL_PROGRAM)$/
 /** These errors say nothing about the program. */
 const PASSING =
   /^ERR_((OWNERSHIP|AMST)_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(BUSY|NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER)|CONTROL_NO_STORE)$/
@@ -51,7 +51,7 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
   const code = codeOf(error)
   if (action === 'start' && HOPELESS.test(code)) return { ...memo, gaveUp: `it cannot start: ${reason}` }
-  const { byNode = {}, count = 0, retryMs = 0 } = memo.errors ?? {}
+  const { byNode = {}, count = 0, isUnsupported, retryMs = 0 } = memo.errors ?? {}
   const { hadTrapped, unfit, wasUnwell } = memo.release ?? {}
   const mayPass = Boolean(back || hadTrapped || wasUnwell || unfit) && TRAPS.test(code) && count + 1 < TRIES_MAX
   const isFinal = action === 'upgrade' && !mayPass && !isPassing(error) && !(isDwcpError(error) && error.retryable)
@@ -69,6 +69,7 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   const errors = {
     count: Math.min(count + 1, most),
     byNode: Object.fromEntries(refusals),
+    ...(action === 'start' && code === 'ERR_MIGRATION_UNSUPPORTED' && (nowMs >= retryMs || isUnsupported) && { isUnsupported: true }),
     retryMs: nowMs + Math.min(1000 * 2 ** count, back && isPassing(error) ? BACK_RETRY_MS_MAX : RETRY_MS_MAX),
   }
   // A move that has not happened needs no rest.

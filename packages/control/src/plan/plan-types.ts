@@ -148,7 +148,15 @@ export interface Memo {
   readonly gaveUp?: string | undefined
   readonly isFinished?: boolean | undefined
   /** The orders that have failed in a row: how many, why on which node, and when to try there again. */
-  readonly errors?: { readonly count: number; readonly byNode: Readonly<Record<string, string>>; readonly retryMs: number } | undefined
+  readonly errors?:
+    | {
+        readonly count: number
+        readonly byNode: Readonly<Record<string, string>>
+        readonly retryMs: number
+        /** Set if none of those nodes could run the program at all. One with another version or other limits may. */
+        readonly isUnsupported?: boolean | undefined
+      }
+    | undefined
 }
 
 /** A decision of the planner. `halt`, `give up` and `finish` only change the memo. An `upgrade` goes back if its memo's release is `worse`. */

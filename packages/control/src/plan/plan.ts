@@ -7,6 +7,8 @@ import { type Declared, declaredBy } from './declared.js'
 import { planImageStart } from './image-starts.js'
 import { Intake, isPaced } from './intake.js'
 import { Moves, type MovesRound, type Placed } from './moves.js'
+import type { NodeLoad } from './node-load.js'
+import { REFUSALS_KEPT } from './outcome.js'
 import { Placement } from './placement.js'
 import type {
   Action,
@@ -213,6 +215,8 @@ class Planner {
       return void this.#reports.set(name, offReport(workload))
     if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
     if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)
+    const refusal = memo.errors?.isUnsupported ? this.#refusalOfAll(workload) : undefined
+    if (refusal !== undefined) return void this.#order(workload, 'give up', refusal, { gaveUp: refusal })
     if (end?.cause === 'finished')
       return this.#act({ action: 'finish', subject: name, node, why: 'its program has finished', memo: { ...memo, isFinished: true } })
     const attempt = end !== undefined && FAULTS.includes(end.cause) ? this.#attempt(workload, end.reason) : {}
@@ -245,6 +249,15 @@ class Planner {
     const last = { ended, epoch }
     const { changes, ...image } = workload.spec.image === undefined ? { changes: {} } : planImageStart(workload, memo, last, this.#nowMs)
     this.#act({ action: 'start', subject: name, node: to.id, why, ...image, memo: { ...memo, ...attempt, ...settings, ...changes, epoch } })
+  }
+
+  /** Undefined while a node that may have the workload has not refused it. In a large fleet, the refusals that a memo keeps are enough. */
+  #refusalOfAll(workload: Declared): string | undefined {
+    const { refused } = this.#placement.claim(workload)
+    const reasons = Object.values(refused)
+    const isLeft = (node: NodeLoad): boolean => !Object.hasOwn(refused, node.id) && node.whyForbidden(workload) === undefined
+    if (reasons.length === 0 || (reasons.length < REFUSALS_KEPT && [...this.#placement.nodes.values()].some(isLeft))) return undefined
+    return `it cannot start: ${reasons.at(-1)}`
   }
 
   #putOff(name: string): void {

@@ -35,7 +35,9 @@ const MemoSchema = v.object({
   losses: Reason,
   gaveUp: Reason,
   isFinished: v.optional(v.boolean()),
-  errors: v.optional(v.object({ count: v.number(), byNode: v.record(v.string(), v.string()), retryMs: v.number() })),
+  errors: v.optional(
+    v.object({ count: v.number(), byNode: v.record(v.string(), v.string()), retryMs: v.number(), isUnsupported: v.optional(v.boolean()) }),
+  ),
 })
 const Usage = v.fallback(v.record(v.string(), Resources), {})
 const Replacement = v.object({ voter: v.string(), learner: v.string() })

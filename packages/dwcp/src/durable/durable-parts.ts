@@ -58,6 +58,8 @@ export interface DurableParts {
     labelsOf(node: NodeId): Readonly<Record<string, string>> | undefined
     /** Why a member is no candidate. */
     whyNoKeeper(workload: WorkloadId, node: NodeId): string | undefined
+    /** Why a node could not run a workload of this one from its copy. Undefined also while nothing is known of the node. */
+    whyCannotRun(workload: WorkloadId, node: NodeId): string | undefined
     /** It also takes this node's name. */
     hasFailedDisk(node: NodeId): boolean
     /** Whether membership has declared the node gone, or does not know it. */

@@ -1,4 +1,4 @@
-import { DwcpError, type NodeId, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, SPOT_LABEL } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
 import { siteOf } from '../fleet/node-filter.js'
 import { membersOf } from '../membership/group-members.js'
@@ -13,15 +13,12 @@ export function keeperOptions(
   loaded: LoadedWorkloads,
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
   const { failures } = loaded
-  // An older node cannot read the checkpoint of a stopped program.
-  const able = (workload: WorkloadId): readonly NodeId[] =>
-    candidates(workload).filter((node) => !loaded.get(workload)?.stoppedBy || peers.supports(node, 'stopped-programs'))
   const siteOfPeer = (node: NodeId): string => siteOf({ labels: peers.labelsOf(node) ?? {} })
   return {
     transport,
     usesPipe,
     ownership,
-    candidates: able,
+    candidates,
     // A copy that shares its site with another goes to a site that has none. Each answer would wait for the relay of a hidden node.
     betterKeeper(workload, keepers, mayTry = () => true) {
       const sites = [siteOf(room), ...keepers.map(siteOfPeer)]
@@ -29,7 +26,7 @@ export function keeperOptions(
       const isElsewhere = (node: NodeId): boolean =>
         peers.labelsOf(node) !== undefined && !sites.includes(siteOfPeer(node)) && !peers.isHidden(node)
       if (from === undefined || !membersOf(group).some(isElsewhere)) return undefined
-      const to = able(workload).find((node) => isElsewhere(node) && mayTry(node))
+      const to = candidates(workload).find((node) => isElsewhere(node) && mayTry(node))
       return to === undefined ? undefined : { from, to }
     },
     replicasOf: (workload) => loaded.replicasOf(workload),
@@ -38,6 +35,7 @@ export function keeperOptions(
     isStuck: (workload) => loaded.get(workload)?.isStuck === true,
     isHostGoingDown: () => room.isHostGoingDown,
     isMisplaced(workload, node) {
+      if (peers.whyCannotRun(workload, node) !== undefined) return true
       const wanted = rules.declaredOf(workload)?.nodeLabels ?? {}
       const labels = peers.labelsOf(node)
       return labels !== undefined && Object.entries(wanted).some(([name, value]) => labels[name] !== value)
@@ -55,6 +53,7 @@ export function keeperOptions(
       else failures.set(workload, new DwcpError('ERR_CORE_STORED_WORKLOAD', message, { details: { workload } }))
       onChange(workload)
     },
+    onCompared: (workload, hasCopy) => void (hasCopy ? loaded.withoutCopies.delete(workload) : loaded.withoutCopies.add(workload)),
     onChange,
     clock,
     logger,

@@ -58,6 +58,8 @@ export class LoadedWorkloads {
   readonly failures: Map<WorkloadId, unknown> = new Map()
   /** The workloads that were released to be ended, until their end is recorded. */
   readonly ending: Set<WorkloadId> = new Set()
+  /** The workloads of this node of which no keeper had a copy when all were last asked. */
+  readonly withoutCopies: Set<WorkloadId> = new Set()
   readonly #parts: DurableParts
   readonly #life: LifeCycle
   readonly #entries = new Map<WorkloadId, Entry>()
@@ -115,6 +117,7 @@ export class LoadedWorkloads {
     const { onChange, room, table } = this.#parts
     const { id, replica } = workload
     this.failures.delete(id)
+    this.withoutCopies.delete(id)
     this.#entries.set(id, { workload, grant, kind })
     room.restore(id, withKind(needsIn(replica.settings), kind))
     if (outlivesNode(workload)) void this.#followMemory(workload)
@@ -146,6 +149,7 @@ export class LoadedWorkloads {
     const { ownership, self, table } = this.#parts
     const now = ownership.known(id)
     if (now?.ended === undefined && now?.owner !== self) this.failures.delete(id)
+    if (now?.ended !== undefined || now?.owner !== self) this.withoutCopies.delete(id)
     const { grant: held, workload = this.#watch && table.find(id) } = this.#entries.get(id) ?? {}
     if (workload?.replica === undefined) return
     // One that has outlived an earlier process has no grant yet. It stays while the workload is active on this node.
@@ -173,10 +177,11 @@ export class LoadedWorkloads {
     return mayKeep && hasReplica(ownership.known(id)) ? 1 : byDefault
   }
 
-  /** Whether the group counts on a copy here alone, which is missing or damaged. Its files may come back, so this node stays the owner. */
+  /** Whether the copy here is missing or damaged, and no other keeper has one. The files may come back, so this node stays the owner. */
   isCopyLost(id: WorkloadId): boolean {
     const { group, ownership } = this.#parts
-    return group !== undefined && isDwcpError(this.failures.get(id), 'ERR_WORKLOAD_DAMAGED') && !hasReplica(ownership.known(id))
+    if (group === undefined || !isDwcpError(this.failures.get(id), 'ERR_WORKLOAD_DAMAGED')) return false
+    return this.withoutCopies.has(id) || !hasReplica(ownership.known(id))
   }
 
   /** What a caller is told of a workload that cannot be loaded. The code of a lost one stays, since clients know that it may pass. */
@@ -188,8 +193,10 @@ export class LoadedWorkloads {
 
   /** Describes a durable workload that this node owns. */
   describe(grant: Grant & Partial<KeepersStatus>): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
-    const { workload: id, keepers = [] } = grant
-    const waitsFor = this.#parts.peers.hasFailedDisk(this.#parts.self) ? 'disk' : grant.waitsFor
+    const { peers, self } = this.#parts
+    const { workload: id } = grant
+    const keepers = (grant.keepers ?? []).filter((node) => node === self || peers.whyCannotRun(id, node) === undefined)
+    const waitsFor = peers.hasFailedDisk(self) ? 'disk' : grant.waitsFor
     const workload = this.get(id)
     const stats = workload?.replica.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
@@ -205,7 +212,7 @@ export class LoadedWorkloads {
     }
     const durable = {
       condition: condition(),
-      keepers: [...keepers],
+      keepers,
       wanted,
       unsafeBytes,
       checkpointAgeMs,
@@ -215,7 +222,7 @@ export class LoadedWorkloads {
     if (workload && this.#life.isHeld(workload))
       return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     if (durable.condition === 'held up' && stats?.state !== 'disk full' && waitsFor) return { durable, reason: WAITS_FOR[waitsFor] }
-    if (durable.condition === 'short of copies') return { durable, ...withoutUndefined({ reason: this.#whyShort(grant) }) }
+    if (durable.condition === 'short of copies') return { durable, ...withoutUndefined({ reason: this.#whyShort({ ...grant, keepers }) }) }
     if (this.isCopyLost(id)) return { durable: { ...durable, keepers: [], isCopyLost: true }, reason: messageOf(error) }
     const waits = this.#parts.group !== undefined && waitsForKeeper(error)
     return {

@@ -51,11 +51,11 @@ export class FleetStatuses {
     return [...new Set([...buried.filter((id) => !present.has(id)), ...rules.lost(only)])]
   }
 
-  /** The lost workloads that still have an owner, on which their only copy is missing or damaged. */
+  /** The lost workloads that still have an owner. All their copies are missing or damaged. */
   missing(): readonly WorkloadId[] {
     const { hasGroup, ownership, self, table, view } = this.#parts
     return (hasGroup ? ownership.allKnown() : []).flatMap(({ ended, keepers, owner, workload }) => {
-      if (ended !== undefined || keepers?.length !== 1) return []
+      if (ended !== undefined || keepers === undefined) return []
       const isUnloaded = owner === self ? table.find(workload) === undefined : view.unloadedOn(owner, workload) !== undefined
       return isUnloaded && this.#byOwnership(workload)[0]?.status === 'lost' ? [workload] : []
     })

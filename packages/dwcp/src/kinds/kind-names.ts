@@ -46,3 +46,7 @@ export const kindInWords = (kind: string): string =>
 /** What a node has to announce that owns or keeps a durable workload of this kind, since earlier versions run the kind but keep none. */
 export const featureOfDurable = (kind: string | undefined): 'durable-machines' | undefined =>
   kind === MACHINE_KIND ? 'durable-machines' : undefined
+
+/** What a node has to announce that runs the program with this digest, which names the version of its interface. */
+export const featureOfProgram = (digest: string | undefined): 'migrations' | undefined =>
+  digest?.split(';').includes('abi=4') ? 'migrations' : undefined

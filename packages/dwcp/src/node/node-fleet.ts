@@ -189,7 +189,7 @@ export function openFleet(
     view,
   })
   const targets = new MigrationTargets()
-  const scheduler = new Scheduler(options.id, { ...context, ownership, table: runtime.table, view, calls })
+  const scheduler = new Scheduler(options.id, { ...context, ...runtime, view, calls })
   const shared = { ...context, ...runtime, scheduler, view, publisher, calls, disks }
   const starter = new Starter(options.id, { ...shared, launches, names, statuses })
   const mover = new Mover(options.id, { ...shared, starter, targets, reputation })

@@ -1,6 +1,7 @@
 import { isRecord } from '@dwcp/base'
 import { type Address, DwcpError, isDwcpError, type NodeId, olderMessages, type WorkloadId } from '@dwcp/interface'
 import { usesV3 } from '../flags/flags.js'
+import { FEATURE_LEVEL } from '../fleet/features.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { FleetRequest, Needs } from '../fleet/fleet-messages.js'
 import type { PlacementChoice } from '../fleet/fleet-types.js'
@@ -12,21 +13,20 @@ import { featureOfDurable, featureOfOptions, isInline, isOfImage, kindInWords } 
 import { NEWS_WAIT_MS } from '../limits.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
+import { LACKS_INLINE, LACKS_OPTIONS, whyCannotRun } from '../scheduling/why-cannot-run.js'
 import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
 interface SchedulerParts
   extends Pick<NodeContext, 'domains' | 'flags' | 'group' | 'kinds' | 'network' | 'room' | 'rules'>,
-    Pick<Runtime, 'ownership' | 'table'> {
+    Pick<Runtime, 'durable' | 'ownership' | 'table'> {
   readonly view: FleetView
   readonly calls: FleetCalls
 }
 
 /** After these errors it is certain that a node has not taken the workload, so the next best one may. */
 const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_REFUSED']
-const LACKS_INLINE = 'it is too old for machines that are made from a disk image'
-const LACKS_OPTIONS = 'it is too old for the options of this image'
 
 /** Decides which nodes may have a workload or a copy of it, and which of them is the best. */
 export class Scheduler {
@@ -66,7 +66,9 @@ export class Scheduler {
       try {
         return { ...(await attempt(placement.node)), placement }
       } catch (error) {
-        if (!isDwcpError(error) || !REFUSALS.includes(error.code)) throw error
+        // What an older node cannot run, another one may.
+        const isTooOld = isDwcpError(error, 'ERR_MIGRATION_UNSUPPORTED') && (view.metadata(placement.node)?.level ?? 0) < FEATURE_LEVEL
+        if (!isDwcpError(error) || !(isTooOld || REFUSALS.includes(error.code))) throw error
         refused.set(placement.node, reasonIn(error, placement.node))
       }
     }
@@ -89,13 +91,19 @@ export class Scheduler {
     return whyNoCopies(node, room.needsOf(workload)) ?? this.#whyNotAllowed(workload, member)
   }
 
+  /** Why a node could not run a durable workload of this one from its copy. */
+  whyCannotRun(workload: WorkloadId, node: NodeId): string | undefined {
+    const { durable, room, table, view } = this.#parts
+    const { fields, stoppedBy } = table.find(workload) ?? {}
+    const { kind } = room.needsOf(workload)
+    return whyCannotRun(view.metadata(node), { fields, kind, program: durable.current?.program(workload), stoppedBy })
+  }
+
   #whyNotAllowed(workload: WorkloadId, node: NodeId): string | undefined {
-    const { domains, kinds, room, rules, table, view } = this.#parts
+    const { domains, kinds, room, rules } = this.#parts
     const { domain, kind } = room.needsOf(workload)
-    const feature = featureOfDurable(kind)
-    if (feature !== undefined && !view.supports(node, feature)) return `its version has no durable ${kindInWords(kind ?? '')}s`
-    if (isInline(table.find(workload)?.fields ?? {}) && !view.supports(node, 'inline-machines')) return LACKS_INLINE
-    if (this.#lacksOptions(node, table.find(workload)?.fields)) return LACKS_OPTIONS
+    const why = this.whyCannotRun(workload, node)
+    if (why !== undefined) return why
     if ((kinds.find(kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) || (domain === 'trusted' && !domains.isTrusted(node)))
       return 'it is not in the trusted domain'
     return rules.whyNotOn(workload, node)

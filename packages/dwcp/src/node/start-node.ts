@@ -248,6 +248,7 @@ async function openParts(
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
     whyNoKeeper: (workload, peer) => fleet.scheduler.whyNoKeeper(workload, peer),
+    whyCannotRun: (workload, peer) => fleet.scheduler.whyCannotRun(workload, peer),
     hasFailedDisk: (peer) => (peer === id ? diskWatch.fault : fleet.view.metadata(peer)?.disk) === 'failed',
     labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
     isGone: (peer) => !fleet.view.isMember(peer),

@@ -3,8 +3,10 @@ import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/inter
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
 import { isRevoked } from '../membership/revoked.js'
+import { whyCannotRun } from '../scheduling/why-cannot-run.js'
 import type { OperationContext } from './entry/operation.js'
 import { isLinked, linkLive } from './links-on-demand.js'
+import { surveyMembers } from './member-survey.js'
 
 const NAMED_MAX = 10
 /** How many records of the audit log are searched for a former member, and for how long, since that needs a majority. */
@@ -58,12 +60,13 @@ export async function checkDeparture(
   const isUp = (id: NodeId): boolean => id === node.id || isLinked(id, context)
   const find = (test: (grant: Grant) => boolean): readonly WorkloadId[] =>
     grants.filter((grant) => grant.ended === undefined && test(grant)).map(({ workload }) => workload)
-  // A node that was removed may still run, and its copy gets no further answers.
-  const canTakeOver = (id: NodeId): boolean => !names.includes(id) && isUp(id) && membersOf(node.group).includes(id)
+  const affected = grants.filter(({ ended, keepers }) => ended === undefined && keepers?.some((id) => names.includes(id)))
+  const others = new Set(affected.flatMap(({ keepers = [] }) => keepers.filter((id) => !names.includes(id) && isUp(id))))
+  const hasUsableCopy = await askForCopies(others, context)
   const who = names.join(', ')
   const stranded = find(({ owner }) => step === 'remove' && names.includes(owner) && isUp(owner))
-  const onlyCopies = find(
-    ({ keepers = [], workload }) => keepers.some((id) => names.includes(id)) && !keepers.some(canTakeOver) && !stranded.includes(workload),
+  const onlyCopies = affected.flatMap(({ keepers = [], workload }) =>
+    stranded.includes(workload) || keepers.some((id) => hasUsableCopy(id, workload)) ? [] : [workload],
   )
   const machines = find(
     ({ owner, workload }) => step === 'bury' && names.includes(owner) && fleet.view.outlivingHolder(workload)?.node === owner,
@@ -74,7 +77,7 @@ export async function checkDeparture(
   })
   const risks = [
     [stranded, `would be stranded outside of the group, so drain ${who} first`],
-    [onlyCopies, `could be lost for good, since no other running node has a copy, so start ${who} again`],
+    [onlyCopies, `could be lost for good, since no other running node has a copy that it can run, so start ${who} again`],
     [machines, `may still run, since a virtual machine outlives its node, and its disks are only on that host, so start ${who} again`],
     [off, `could not start again, since the newest disks are only on ${who}, so start and drain that first`],
   ] as const
@@ -105,6 +108,25 @@ export function snapshotsOnlyOn(leaving: readonly NodeId[], { context, fleet }: 
 /** Says that for a dry run. */
 export const snapshotEffects = (leaving: readonly NodeId[], context: OperationContext): readonly string[] =>
   snapshotsOnlyOn(leaving, context).map(({ names, node, workload }) => `only ${node} has these snapshots of ${workload}: ${listOf(names)}`)
+
+/** Finds out which copies these nodes have and could run. The group's log says only which they should have. */
+async function askForCopies(
+  nodes: ReadonlySet<NodeId>,
+  context: OperationContext,
+): Promise<(node: NodeId, workload: WorkloadId) => boolean> {
+  const { view } = context.fleet
+  // A node that was removed may still run, and its copy gets no further answers.
+  const members = membersOf(context.node.group)
+  const answers = nodes.size === 0 ? [] : await surveyMembers(context, { except: members.filter((id) => !nodes.has(id)) })
+  const held = new Map(answers.map(({ copies, id, runs }) => [id, new Set([...runs, ...copies.map((copy) => copy.id)])]))
+  return (node, workload) => {
+    if (!nodes.has(node) || !members.includes(node)) return false
+    // An older version cannot say what it has.
+    if (!(held.get(node)?.has(workload) ?? !view.supports(node, 'recovery'))) return false
+    const { durable, kind } = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)[0] ?? {}
+    return durable === undefined || whyCannotRun(view.metadata(node), { ...durable, kind }) === undefined
+  }
+}
 
 function listOf(names: readonly string[]): string {
   const more = names.length - NAMED_MAX

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { moduleTraits } from '@dwcp/migration'
 import { buildProgram } from '@dwcp/program'
-import { expect, test } from 'vitest'
+import { reservePort } from '@dwcp/sim'
+import { expect, test, vi } from 'vitest'
 import { openStage } from '../client/stage.ts'
 
 interface Cart {
@@ -70,4 +71,21 @@ test.skipIf(FIFTH_RELEASE === '')('a build of 3.2.0, which ignores the list, is 
   await expect(node.upgrade('old', today)).rejects.toMatchObject({ details: { reason: 'ignored' } })
   await expect(node.upgrade('new', ignoring)).rejects.toMatchObject({ details: { reason: 'ignored' } })
   expect((await node.upgrade('old', later)).upgrade?.warnings).toContainEqual(expect.stringContaining('ignored its static migrations'))
+})
+
+test.skipIf(FIFTH_RELEASE === '')('a copy of a class with migrations does not count on a node of 3.2.0', LONG, async () => {
+  const stage = openStage()
+  const group = { members: ['a', 'b'] }
+  const owner = await stage.node('a', { group })
+  const options = { group, join: [`127.0.0.1:${owner.address.port}`], listen: { host: '127.0.0.1', port: await reservePort() } }
+  const replica = await stage.node('b', options)
+  const until = (status: object): Promise<void> => vi.waitFor(() => expect(owner.workloads('cart')).toMatchObject([status]), 60_000)
+  await owner.run(await build(LIST), { id: 'cart', durable: { replicas: 1 } })
+  await until({ durable: { keepers: ['a', 'b'] } })
+  await replica.close()
+  const older = await stage.node('b', options, await load(FIFTH_RELEASE, 'dwcp'))
+  await until({ status: 'degraded', reason: 'b: it is too old for a class with migrations', durable: { keepers: ['a'] } })
+  await older.close()
+  await stage.node('b', options)
+  await until({ durable: { keepers: ['a', 'b'] } })
 })

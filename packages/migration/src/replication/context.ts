@@ -70,6 +70,8 @@ export interface KeepersOptions {
   readonly isOldCopy?: (error: unknown) => boolean
   /** Called with the reason while a workload that this node owns waits long for another keeper's copy, and without one afterwards. */
   readonly onWaiting?: (workload: WorkloadId, reason: string | undefined) => void
+  /** Called before `resume` if the other keepers were asked, and none has a newer copy. So none has any, unless this node has one. */
+  readonly onCompared?: (workload: WorkloadId, hasCopy: boolean) => void
   /** Called when {@link Keepers.status} has changed. */
   readonly onChange: (workload: WorkloadId) => void
 }

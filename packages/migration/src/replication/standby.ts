@@ -1,6 +1,7 @@
 import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS, sleep, unlessAborted, untilAnswered } from '@dwcp/base'
 import type { StoredWorkload } from '@dwcp/interface'
 import { encodeEnding, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { awaitComparison } from './await-comparison.js'
 import { type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
@@ -12,10 +13,6 @@ const FIRST_RETRY_MS = 2_000
 const LONGEST_RETRY_MS = 60_000
 /** How long a copy that is not needed stays after the owner's last message. */
 const SPARE_COPY_MS = 10_000
-/** After a power cut, machines come back at different times. A longer wait for another keeper is reported. */
-const REPORT_WAIT_AFTER_MS = 10_000
-/** How long a comparison waits for members that are no keepers. */
-const FORMER_KEEPERS_MS = 2_000
 
 export interface NodeState {
   readonly closing: AbortSignal
@@ -357,10 +354,13 @@ export class Standby {
     if (stored === undefined && !active && keepers.length === 1 && this.#isOwner)
       return ownership.end(former, encodeEnding('lost', 'the process that created it ended before it had stored it'))
     // The last keeper tries a damaged copy all the same, so that its node can report what is wrong.
-    if (stored?.content === undefined && keepers.length > 1) return this.failed(epoch, new Error('its copy is missing or damaged'))
+    const needsOther = stored?.content === undefined && keepers.length > 1
+    // If no other keeper has taken over since the last try, none may have a copy. Only an owner can ask them, and report the loss.
+    const mayAsk = this.#role === 'failed' && (this.#isOwner || !this.#keepers.includes(owner))
+    if (needsOther && !mayAsk) return this.failed(epoch, new Error('its copy is missing or damaged'))
     const grant = await this.#succeed(former)
     if (grant === undefined || this.#node.closing.aborted) return
-    if (!this.#isProven && !stored?.isRunning && !(await this.#isNewest(grant, stored))) return
+    if ((needsOther || (!this.#isProven && !stored?.isRunning)) && !(await this.#isNewest(grant, stored))) return
     this.formerOwner = owner === transport.self ? undefined : owner
     if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'the workload fails over to this node')
     try {
@@ -378,39 +378,22 @@ export class Standby {
 
   /** Resolves with true when no other keeper can have a newer copy, and with false when this node no longer owns the workload. */
   async #isNewest(grant: Grant, stored: StoredWorkload | undefined): Promise<boolean> {
-    const { logger, members, onWaiting, ownership, transport } = this.#options
+    const { logger, members, onCompared, transport } = this.#options
     const { epoch, workload } = grant
     // A keeper that has failed shortly before its owner is no longer listed, and may still have the newest copy.
     const isShort = this.#otherKeepers.length < Math.min(this.#replicasOf(stored), MAX_REPLICAS)
     const others = isShort ? (members?.() ?? []).filter((node) => node !== transport.self) : []
-    const comparison = new CopyComparison(transport, grant, stored?.content, others)
-    const beganMs = this.#nowMs
-    let reported: string | undefined
-    let last: { readonly objection?: string; readonly sinceMs: number } = { sinceMs: beganMs }
-    this.#comparison = comparison
-    comparison.ask(this.#otherKeepers)
-    try {
-      while (this.#isOwner && this.#grant.epoch === epoch) {
-        const objection = comparison.objection(this.#otherKeepers)
-        if (objection === undefined) {
-          const { newest } = comparison
-          if (newest !== undefined) this.update(await ownership.keep(grant, [transport.self, ...this.#otherKeepers, newest]))
-          else if (comparison.isComplete || this.#nowMs >= beganMs + FORMER_KEEPERS_MS) return true
-        } else if (objection !== last.objection) last = { objection, sinceMs: this.#nowMs }
-        else if (objection !== reported && this.#nowMs >= last.sinceMs + REPORT_WAIT_AFTER_MS) {
-          reported = objection
-          logger.error({ workload, reason: objection }, 'the workload cannot resume from the disk of this node')
-          onWaiting?.(workload, objection)
-        }
-        await unlessAborted(this.#node.closing, this.#news.wait())
-      }
-      if (this.#grant.ended === undefined)
-        logger.warn({ workload, node: this.#grant.owner }, 'this node leaves the workload to a replica that may be newer')
-      return false
-    } finally {
-      this.#comparison = undefined
-      if (reported !== undefined) onWaiting?.(workload, undefined)
-    }
+    this.#comparison = new CopyComparison(transport, grant, stored?.content, others)
+    const isNewest = await awaitComparison(this.#options, grant, this.#comparison, {
+      isOwner: () => this.#isOwner && this.#grant.epoch === epoch,
+      otherKeepers: () => this.#otherKeepers,
+      update: (next) => this.update(next),
+      news: () => unlessAborted(this.#node.closing, this.#news.wait()),
+    }).finally(() => (this.#comparison = undefined))
+    if (isNewest) onCompared?.(workload, stored?.content !== undefined)
+    else if (this.#grant.ended === undefined)
+      logger.warn({ workload, node: this.#grant.owner }, 'this node leaves the workload to a replica that may be newer')
+    return isNewest
   }
 
   /** Settles only when the proposal can no longer take effect. If it did so unconfirmed, the next check goes on as after a restart. */

@@ -78,6 +78,7 @@ export class LazyDurable implements AsyncDisposable {
         supports: (node, feature) => this.#fleet?.supports(node, feature) ?? false,
         labelsOf: (node) => this.#fleet?.labelsOf(node),
         whyNoKeeper: (workload, node) => this.#fleet?.whyNoKeeper(workload, node),
+        whyCannotRun: (workload, node) => this.#fleet?.whyCannotRun(workload, node),
         hasFailedDisk: (node) => this.#fleet?.hasFailedDisk(node) ?? false,
         isGone: (node) => this.#fleet?.isGone(node) ?? true,
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,

@@ -90,11 +90,13 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/gateway/test/sockets.scenario.test.ts',
   'packages/migration/test/kept-copy.scenario.test.ts',
   'packages/sim/test/fleet/failed-disk.scenario.test.ts',
+  'packages/sim/test/fleet/failover-times.scenario.test.ts',
   'packages/sim/test/fleet/moves.scenario.test.ts',
   'packages/sim/test/fleet/news.scenario.test.ts',
   'packages/sim/test/fleet/recovery-guide.scenario.test.ts',
   'packages/sim/test/fleet/recovery.scenario.test.ts',
   'packages/sim/test/fleet/rest.scenario.test.ts',
   'packages/sim/test/fleet/specs.scenario.test.ts',
+  'packages/sim/test/fleet/usable-copies.scenario.test.ts',
   'scripts/spec-names.scenario.test.ts',
 ]

@@ -11,11 +11,12 @@ export function quorumOf(members: number, protocol: string | undefined): number 
 }
 
 /** What a group without a leader lacks. */
-export function quorumText({ members, protocol }: GroupStatus): string {
+export function quorumText({ appliedIndex, members, protocol, term }: GroupStatus): string {
   const voters = [...new Set([...members.incoming, ...members.outgoing])]
   if (voters.length === 0) return 'this node knows no members: it is not added yet, or has lost its data and waits for the others'
+  const hasBegun = protocol === 'pbft' || term > 0 || appliedIndex > 0
   const count = protocol === 'pbft' ? quorumOf(voters.length, protocol) : 'more than half'
-  return `${count} of ${voters.join(', ')} must run and reach each other`
+  return `${count} of ${voters.join(', ')} must run and reach each other${hasBegun ? '' : ', and all of them before a new group begins'}`
 }
 
 export const evidenceText = ({ epoch, kind, member }: Evidence): string =>

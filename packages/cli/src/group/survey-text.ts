@@ -66,7 +66,7 @@ function doubtLines({ alreadyLost, isPartial, lost, source, survivors, unseen, w
   // A source of an older version gives neither `alreadyLost` nor `unseen`.
   if (unseen !== undefined || (source !== undefined && alreadyLost === undefined && lost.length > survivors.length))
     lines.push(
-      `${listOf(lost)} may have continued without the survivors: whatever was answered, started or stored there since their last contact is lost`,
+      `${lost.length === 0 ? 'the members that have lost their data' : listOf(lost)} may have continued without the survivors: whatever was answered, started or stored there since their last contact is lost`,
     )
   if (unseen?.workloads.length) {
     const since = unseen.sinceMs === undefined ? 'then' : new Date(unseen.sinceMs).toISOString()

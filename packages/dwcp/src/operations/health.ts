@@ -133,6 +133,10 @@ function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, 
   if (hasMajority) return silent
   const count = `${voters.filter((id) => answering.includes(id)).length} of ${voters.length} voters answer`
   const isEnough = 2 * voters.filter((id) => answering.includes(id)).length > voters.length
+  if (isEnough && leader === undefined) {
+    const causes = 'an election is under way, voters have lost their data or have yet to meet for the first time, or this node was removed'
+    return [{ kind: 'majority', message: `this node finds no majority of the group, although ${count}: ${causes}` }, ...silent]
+  }
   const lack =
     leader === undefined ? ', and nobody leads' : isEnough ? ', but too late for a decision: is a host or a disk overloaded?' : ''
   const why = voters.length === 0 ? 'this node is not added yet, or has lost its data' : count + lack

@@ -57,6 +57,8 @@ const SurveySchema: v.GenericSchema<unknown, Survey> = v.object({
   identity: v.optional(Text),
 })
 const BY_HAND = 'begin another group with --successor-of, as docs/reference/consensus.md describes'
+const ANEW =
+  'if all have lost their data, start one node with --group and a new --cluster, add the others, and restore a backup (docs/guides/recovery.md)'
 
 /** The operations with which a group goes on without members that are lost. */
 export const RECOVERY_OPERATIONS: Operations = {
@@ -189,9 +191,15 @@ function findSource(survivors: readonly Holdings[], context: OperationContext): 
   const able = survivors.filter(({ logEnd }) => logEnd !== undefined).map(({ id }) => id)
   const isMajority = (voters: readonly NodeId[]): boolean => 2 * voters.filter((id) => able.includes(id)).length > voters.length
   const canElect = isMajority(members.incoming) && (members.outgoing.length === 0 || isMajority(members.outgoing))
-  if (canElect || survivors.some(({ hasMajority }) => hasMajority))
+  // A leader takes voters that have just come back empty for a majority, since they answer it.
+  const emptied = survivors.filter((one) => isVoter(one) && one.logEnd === undefined)
+  const isOutvoted = emptied.length > 0 && 2 * emptied.length >= members.incoming.length
+  if (canElect || (!isOutvoted && survivors.some(({ hasMajority }) => hasMajority)))
     throw refusal('a majority of the voters answers, so the group needs no recovery: "dwcp cluster replace" replaces a lost member')
-  if (newest === undefined) throw refusal(`no member that answers has a complete log: give the command on one that has, or ${BY_HAND}`)
+  if (newest === undefined) {
+    const hasCopies = survivors.some(({ copies }) => copies.length > 0)
+    throw refusal(`no member that answers has a complete log: give the command on one that has, or ${hasCopies ? BY_HAND : ANEW}`)
+  }
   return { survivors, source: newest }
 }
 

@@ -66,9 +66,12 @@ test('an idle client follows its workload while one node after the other gets a 
   withTrio(
     { pauseMs: 3_600_000 },
     async (trio) => {
-      const call = (): Promise<void> => {
+      const call = async (): Promise<void> => {
+        // Only a call that begins later counts.
+        const answered = trio.answers(10_000)
+        await trio.pass(20)
         for (const caller of trio.run.callers) caller.hurry()
-        return trio.answers(10_000)
+        await answered
       }
       await call()
       await trio.pass(1000)

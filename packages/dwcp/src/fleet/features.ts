@@ -97,6 +97,8 @@ const FEATURES = [
   'doubted-copies',
   // It publishes which snapshots it has, and accepts those of its machines from other nodes.
   'following-snapshots',
+  // It gives each new machine from a disk image a drive for cloud-init.
+  'cloud-init-drives',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -44,6 +44,6 @@ export interface StartedWorkload extends WorkloadStatus {
   readonly placement?: PlacementChoice
   /** Present for a durable workload: false if it existed before the call. */
   readonly isNew?: boolean
-  /** Present if a machine was on already: a sentence that names the options which have had no effect. */
+  /** For a machine: a sentence that names the options which have had no effect, as when it was on already. */
   readonly ignored?: string
 }

@@ -11,6 +11,7 @@ import { nameTaken } from '../../workloads/free-name.js'
 import { digestOf, imageOf, withDigest } from '../image.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { MachineSpec, Runnable } from '../run-spec.js'
+import { withCloudInitWarning } from './cloud-init-warning.js'
 
 type Options = RunOptions & { readonly onBehalfOf?: Principal }
 
@@ -33,6 +34,10 @@ export const isMachineSpec = (what: Runnable): what is MachineSpec => isRecord(w
 
 /** Starts a machine with the options that its caller or its spec gives. If it is on, it keeps the caller's for its next start. */
 export async function runMachine(parts: InlineParts, spec: MachineSpec, options: Options): Promise<StartedWorkload> {
+  return withCloudInitWarning(await startOrChange(parts, spec, options), spec, parts.view)
+}
+
+async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Options): Promise<StartedWorkload> {
   const { allow, cloudInit, cpu, cpus, disk, diskImage, disks, firmware, memory, ports, ...plain } = spec
   const given = withoutUndefined({ allow, cloudInit, cpu, cpus, disk, disks, firmware, memory, ports })
   const { id = spec.machine, onBehalfOf: principal, signal } = options

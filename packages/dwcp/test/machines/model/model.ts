@@ -70,7 +70,7 @@ export function asGiven({ cpus, dataMib, memoryMib, rootMib, word }: Partial<Opt
     ...(cpus !== undefined && { cpus }),
     ...(rootMib !== undefined && { disk: `${rootMib}MiB` }),
     ...(dataMib !== undefined && { disks: [dataMib === 0 ? 'data:delete' : `data:${dataMib}MiB`] }),
-    ...(word !== undefined && { cloudInit: { userData: `marker-${word}\n` } }),
+    ...(word !== undefined && { cloudInit: { userData: `#cloud-config\n#marker-${word}\n` } }),
   }
 }
 

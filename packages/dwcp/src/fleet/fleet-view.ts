@@ -28,8 +28,8 @@ export interface FleetViewParts {
   readonly shared: OwnedMap<unknown>
   /** What this node would publish now. */
   readonly ownMetadata: () => NodeMetadata
-  /** It may leave out those that are not in the list `only`. */
-  readonly ownRecords: (only?: string) => FleetRecords
+  /** It may leave out those that are not in the list `only`, and the workloads other than `program` and its shards. */
+  readonly ownRecords: (only?: string, program?: WorkloadId) => FleetRecords
   readonly clock: Clock
 }
 

@@ -31,7 +31,8 @@ function open(others = 0) {
     view: { report() {}, starved: () => [] },
     direct: { noteWrite() {} },
     ownMetadata: () => ({ free: { cpuMilli: 0, memoryBytes: node.freeBytes } }),
-    ownRecords: () => (node.publishedMs.push(node.nowMs), records),
+    ownRecords: (_list?: string, only?: string) =>
+      only === undefined ? (node.publishedMs.push(node.nowMs), records) : [...records].filter(([key]) => key === `workloads/${only}`),
     isMigrating: () => node.isMigrating,
   }
   const publisher = new Publisher(parts as never)
@@ -52,7 +53,7 @@ function open(others = 0) {
     advance(node.nowMs + withinMs)
     return (written.get('workloads/w') as { workload: { status: string } } | undefined)?.workload.status
   }
-  return { activity, node, publisher, advance, become }
+  return { activity, node, publisher, advance, become, records, written }
 }
 
 test('news waits for a short migration, and follows its end', () => {
@@ -128,4 +129,16 @@ test.each([
   expect(node.updates).toBe(updates)
   advance(32_000)
   expect(node.updates).toBe(2)
+})
+
+test('the result of an upgrade is published at once without the other records, which follow however many upgrades come', () => {
+  const { advance, node, publisher, records, written } = open(2)
+  node.publishedMs = []
+  for (const id of ['w', 'other']) records.set(`workloads/${id}`, { workload: { id } })
+  publisher.publishOneFor({ node: 'a', workload: 'w' })
+  expect([node.publishedMs, [...written.keys()]]).toEqual([[], ['workloads/w']])
+  advance(150)
+  publisher.publishOneFor({ node: 'a', workload: 'w' })
+  expect(advance(250)).toEqual([200])
+  expect(written.has('workloads/other')).toBe(true)
 })

@@ -35,6 +35,8 @@ export class Publisher implements Disposable {
   readonly #parts: PublisherParts
   /** Undefined at first, since the metadata may have changed after gossip began. */
   #metadata: NodeMetadata | undefined
+  /** All records as the node has last given them, and those of them that are news for the fleet. */
+  #own: FleetRecords = new Map()
   #records: FleetRecords = new Map()
   /** The records as they were last written to the shared state. */
   #written: FleetRecords = new Map()
@@ -94,16 +96,33 @@ export class Publisher implements Disposable {
     this.publish(this.#parts.direct.isOn, giver)
   }
 
+  /** The same for an order that has changed only a workload and its shards. So a release does not make all records for each upgrade. */
+  publishOneFor(giver: Giver): void {
+    if (this.#isClosed) return
+    const { direct, ownRecords } = this.#parts
+    this.publishSoon()
+    this.#tell(new Map([...this.#own, ...ownRecords('workloads', giver.workload)]), direct.isOn, giver)
+  }
+
   /** @param mayDelay - Whether a large fleet may hear later of records that are no bad news. */
   publish(mayDelay = false, giver?: Giver): void {
     if (this.#isClosed) return
     this.#isCollecting = false
     this.#schedule(COMPARE_MS)
-    const { activity, direct, logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
+    this.#tell(this.#parts.ownRecords(), mayDelay, giver)
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true
+    for (const each of [this.#timer, ...this.#listeners]) each?.[Symbol.dispose]()
+  }
+
+  #tell(own: FleetRecords, mayDelay: boolean, giver: Giver | undefined): void {
+    const { activity, direct, logger, membership, network, ownMetadata, view } = this.#parts
     const { self } = network.transport
     const former = this.#records
     const { length: members } = membership.members()
-    const all = { metadata: ownMetadata(), records: ownRecords() }
+    const all = { metadata: ownMetadata(), records: own }
     const { metadata, records } = this.#overload.choose(all, former, { members, starved: view.starved().length })
     if (this.#isDue('metadata', isDeepStrictEqual(metadata, this.#metadata) ? [] : [delayOfMetadata(this.#metadata, metadata)])) {
       this.#metadata = metadata
@@ -111,9 +130,10 @@ export class Publisher implements Disposable {
       view.report('nodes', self)
     }
     this.#records = new Map([...records].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
-    for (const key of new Set([...former.keys(), ...this.#records.keys()]))
-      if (former.get(key) !== this.#records.get(key)) view.report(key, self)
-    const changes = [...new Set([...this.#written.keys(), ...this.#records.keys()])]
+    // The next comparison finds a record that has stayed by its identity.
+    this.#own = new Map([...own].map(([key, record]) => [key, (key.startsWith('workloads/') && this.#records.get(key)) || record]))
+    for (const key of changedKeys(former, this.#records)) view.report(key, self)
+    const changes = changedKeys(this.#written, this.#records)
       .map((key) => [this.#written.get(key), this.#records.get(key)] as const)
       .filter(([told, next]) => !isDeepStrictEqual(told, next))
     const isDirect = mayDelay && (changes.length > 0 || direct.isAhead) && direct.isOn
@@ -129,11 +149,6 @@ export class Publisher implements Disposable {
     } catch (error) {
       logger.warn({ error }, 'the workloads and links of this node could not be published; trying again')
     }
-  }
-
-  [Symbol.dispose](): void {
-    this.#isClosed = true
-    for (const each of [this.#timer, ...this.#listeners]) each?.[Symbol.dispose]()
   }
 
   #rest(): void {
@@ -199,9 +214,16 @@ export function linkRecords(network: Network, hasLinks: boolean): FleetRecords {
   return records
 }
 
+function changedKeys(former: FleetRecords, next: FleetRecords): readonly string[] {
+  const keys: string[] = []
+  for (const [key, record] of former) if (next.get(key) !== record) keys.push(key)
+  for (const key of next.keys()) if (!former.has(key)) keys.push(key)
+  return keys
+}
+
 /** Returns the former record unless the next one is news. */
 function keepIfAlike(former: FleetRecord | undefined, next: FleetRecord): FleetRecord {
-  if (former === undefined) return next
+  if (former === undefined || former === next) return next
   if (!('link' in former && 'link' in next)) return isDeepStrictEqual(former, next) ? former : next
   const one = former.link
   const other = next.link

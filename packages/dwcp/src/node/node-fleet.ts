@@ -28,6 +28,7 @@ import { SnapshotCustody } from '../kinds/machines/snapshot-custody.js'
 import { WantedMachines } from '../kinds/machines/wanted/wanted-machines.js'
 import { membersOf } from '../membership/group-members.js'
 import { MigrationTargets } from '../scheduling/migration-targets.js'
+import { programOfShard } from '../workloads/shard-count.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import { handOverLead } from './hand-over-lead.js'
@@ -104,10 +105,11 @@ export function openFleet(
     domains,
     clock,
     ownMetadata: () => metadataOf(context),
-    ownRecords(only = ''): FleetRecords {
+    ownRecords(only = '', program?: WorkloadId): FleetRecords {
       const has = (...lists: readonly string[]): boolean => only === '' || lists.includes(only)
       const records = new Map<string, FleetRecord>()
-      if (has('workloads')) for (const workload of workloadsHere(context, runtime)) records.set(`workloads/${workload.id}`, { workload })
+      if (has('workloads'))
+        for (const workload of workloadsHere(context, runtime, program)) records.set(`workloads/${workload.id}`, { workload })
       const trouble = has('warnings') && { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(options.id, runtime) }
       if (trouble && (trouble.warnings.length > 0 || trouble.unloaded)) records.set('warnings', trouble)
       if (has('links', 'nodes')) for (const entry of linkRecords(network, has('links'))) records.set(...entry)
@@ -304,8 +306,10 @@ export function metadataOf({ diskWatch, flags, group, kinds, network: { homes, r
 function workloadsHere(
   { room, survivors }: NodeContext,
   { durable: { current }, migrator, ownership, progress, sources, table }: Runtime,
+  program: WorkloadId | undefined,
 ): readonly Omit<PublishedWorkload, 'node'>[] {
-  return table.names().map((id) => {
+  const names = table.names().filter((id) => program === undefined || id === program || programOfShard(id) === program)
+  return names.map((id) => {
     const workload = table.find(id)
     const to = migrator.destination(id)
     const phase = migrator.phase(id)

@@ -109,7 +109,7 @@ export const OWNER_OPERATIONS: Operations = {
       const module = args.env && Object.keys(args.env).length > 0 ? withSettings(args.workload, built, args.env) : built
       if (args.dryRun) return { ...(await tryUpgrade(args.workload, module, context)), isDryRun: true }
       const status = await context.node.upgrade(args.workload, module, { isDeclared: args.isDeclared })
-      context.fleet.publisher.publishFor({ node: context.principal?.nodeId ?? context.node.id, workload: args.workload })
+      context.fleet.publisher.publishOneFor({ node: context.principal?.nodeId ?? context.node.id, workload: args.workload })
       return status
     },
   }),

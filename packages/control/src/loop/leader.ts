@@ -6,6 +6,7 @@ import type { Action, History, Memo, WorkloadState } from '../plan/plan-types.js
 import type { AuditEntry } from '../store/audit-log.js'
 import { NEW_VERSION, putLive } from '../store/store.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
+import { aheadOf, Backlog } from './backlog.js'
 import { planNow } from './observe.js'
 import { carryOut, type Outcome, throwForTenant } from './orders.js'
 import { Pace } from './pace.js'
@@ -36,12 +37,16 @@ export class Leader {
   readonly #signal: AbortSignal
   readonly #onDecision: (action: string) => void
   readonly #wake = new Notifier()
+  readonly #backlog = new Backlog()
   readonly #busy = new Map<string, Action>()
   readonly #orders = new Set<Promise<void>>()
   /** The modules that the orders under way have read. */
   readonly #modules = new Map<string, Promise<Uint8Array>>()
   #since: History['since'] = new Map()
-  #planMs = 0
+  /** When the next plan may be made. */
+  #restsUntilMs = 0
+  /** The version of the specs that the backlog was planned for. */
+  #backlogVersion: number | undefined
   #tickMs = TICK_MS
 
   constructor(parts: Parts, leads: Condition, signal: AbortSignal, onDecision: (action: string) => void) {
@@ -65,8 +70,14 @@ export class Leader {
       for await (const change of changes) if (matters(change)) this.#noteChange()
     }
     // Links bear on where a workload goes, and never on whether it does.
-    follow(node.fleet.changes({ signal }), ({ kind }) => kind !== 'links').catch(() => undefined)
-    using _owners = node.ownership.watchDurable(() => this.#noteChange())
+    follow(node.fleet.changes({ signal }), ({ kind }) => {
+      if (kind === 'nodes') this.#backlog.drop()
+      return kind !== 'links'
+    }).catch(() => undefined)
+    using _owners = node.ownership.watchDurable(() => {
+      this.#backlog.drop()
+      this.#noteChange()
+    })
     follow(store.changes(signal)).catch(() => undefined)
     // This member must know all that the former leader has done.
     await unlessAborted(signal, node.ownership.grants())
@@ -82,17 +93,24 @@ export class Leader {
         this.failure = undefined
       } catch (error) {
         this.failure = messageOf(error)
+        this.#backlog.drop()
         // A round that removes the last note or spec ends the term itself.
         if (!signal.aborted) report(error)
         await sleepUntilAborted(store.tickClock, TICK_MS, signal)
       }
       if (!isSettled) this.#tickMs = TICK_MS
       using _tick = store.tickClock.after(isSettled ? tickMs : TICK_MS, () => this.#wake.notify())
-      const restMs = Math.min(REST.ratio * this.#planMs, REST.mostMs)
-      await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, restMs, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
+      await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
       await unlessAborted(signal, woken).catch(() => undefined)
+      const restMs = this.#restsUntilMs - store.clock.monotonicMs()
+      if (restMs > 0 && !this.#hasBacklog) await sleepUntilAborted(store.clock, restMs, signal)
     }
     await Promise.all(this.#orders)
+  }
+
+  get #hasBacklog(): boolean {
+    const { store } = this.#parts
+    return this.#backlog.holds(store.clock.monotonicMs()) && this.#backlogVersion === store.get('version')?.revision
   }
 
   #noteChange(): void {
@@ -102,7 +120,12 @@ export class Leader {
 
   /** @returns whether nothing waits for time to pass. */
   async #round(): Promise<boolean> {
-    const { contents, logger, node, store } = this.#parts
+    const { contents, node, store } = this.#parts
+    if (this.#hasBacklog) {
+      await this.#give(this.#backlog.take({ ...this.history, declared: contents.declared }, store.clock.nowMs()))
+      return false
+    }
+    this.#backlog.drop()
     await this.#tidier.takeNotes()
     const version = await this.#tidier.settleDeletions()
     if (contents.isPaused) this.#since = new Map()
@@ -110,14 +133,28 @@ export class Leader {
     const { declared } = contents
     const beganMs = store.clock.monotonicMs()
     const { history } = this
-    const { actions, since, workloads } = planNow(this.#parts, history)
-    this.#planMs = store.clock.monotonicMs() - beganMs
+    const { incoming, learners } = node.group.status().members
+    const plan = planNow(this.#parts, { ...history, ahead: aheadOf(declared.size, incoming.length + learners.length) })
+    const { actions, since, workloads } = plan
+    const planMs = store.clock.monotonicMs() - beganMs
+    this.#restsUntilMs = beganMs + planMs + Math.min(REST.ratio * planMs, REST.mostMs)
     this.#since = since
     const chosen = chooseActions(actions, { ...history, declared })
+    this.#backlog.fill(plan, chosen, declared, { nowMs: beganMs, planMs })
+    this.#backlogVersion = version
     if (chosen.length === 0) {
       await this.#tidier.removeLeftovers()
       return actions.length + since.size + this.#busy.size === 0 && [...workloads.values()].every(({ state }) => SETTLED.includes(state))
     }
+    await this.#give(chosen)
+    return false
+  }
+
+  /** Records the decisions, and then gives their orders. */
+  async #give(chosen: readonly Action[]): Promise<void> {
+    if (chosen.length === 0) return
+    const { contents, logger, node, store } = this.#parts
+    const { declared } = contents
     const epochs = chosen.map(({ subject }) => node.ownership.known(subject)?.epoch)
     const steps = chosen.map(({ memo, node: learner, subject }) =>
       memo ? putLive(`memos/${subject}`, memo) : putLive('replacement', { voter: subject, learner }),
@@ -130,7 +167,7 @@ export class Leader {
       return settings !== (contents.memo(subject)?.settings ?? settings)
     })
     if (isEnding || hasNewSettings) steps.push(NEW_VERSION)
-    if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return false
+    if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return this.#backlog.drop()
     for (const [index, action] of chosen.entries()) {
       const workload = declared.get(action.subject)
       logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
@@ -146,7 +183,6 @@ export class Leader {
       this.#orders.add(order)
       void order.then(() => this.#orders.delete(order))
     }
-    return false
   }
 
   async #settle(action: Action, order: Promise<Outcome>): Promise<void> {
@@ -156,6 +192,7 @@ export class Leader {
         error: reason,
       }),
     )
+    if (action.action !== 'upgrade' || (error !== undefined && !isLater(error))) this.#backlog.drop()
     const memo = memoAfter(action, error, store.clock.nowMs())
     if (memo !== undefined && !this.#signal.aborted) {
       const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]

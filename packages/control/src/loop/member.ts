@@ -1,6 +1,7 @@
 import { LinkedAbort, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
 import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
+import { leadOf } from '../plan/releases.js'
 import { inlineOptionsOf, isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
@@ -247,7 +248,11 @@ export function nodeRules(parts: Parts): NodeRules {
       await store.sync(signal)
       using ending = new LinkedAbort(signal, store.closing)
       let last: string | undefined
-      for await (const _ of store.changes(ending.signal)) {
+      const memoKey = (): string => {
+        const found = contents.declared.get(workload)
+        return `memos/${found === undefined ? workload : leadOf(found)}`
+      }
+      for await (const _ of store.changesWith(memoKey, ending.signal)) {
         const found = contents.declared.get(workload)
         const { spec } = found ?? {}
         const settings = found && settingsNamed(parts, found, releasedTo(parts, found, runs))

@@ -184,6 +184,8 @@ export interface History {
   readonly since: ReadonlyMap<string, number>
   /** How many more programs may be started, or upgraded by a wide release, in all and on each node. The others wait. @defaultValue any number */
   readonly room?: { readonly total: number; on(node: string): number }
+  /** How many upgrades of a wide release may be planned beyond that, to be given as room becomes free. @defaultValue none */
+  readonly ahead?: { readonly total: number; readonly onNode: number }
 }
 
 /** How far a workload is what its spec declares. With `running` it is as declared, and has all its copies. */

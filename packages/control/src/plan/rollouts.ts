@@ -69,7 +69,8 @@ export class Rollouts {
     }
     const turns = new Map<string, readonly string[]>()
     for (const rollout of going) turns.set(rollout.program, [...(turns.get(rollout.program) ?? []), ...rollout.watch()])
-    const intake = new Intake(this.#round.history.room)
+    const { ahead = { total: 0, onNode: 0 }, room } = this.#round.history
+    const intake = new Intake(room && { total: room.total + ahead.total, on: (node) => room.on(node) + ahead.onNode })
     for (const rollout of going) turns.set(rollout.program, rollout.upgrade(turns.get(rollout.program) ?? [], intake))
     return new Map(halts)
   }
@@ -115,7 +116,7 @@ type Halt = readonly [workload: string, why: string]
 
 const NAMES_SHOWN = 5
 /** A rollout to more workloads than `from` would take hours in single turns. It upgrades and watches at most `share` of them at once. */
-const WIDE = { from: 100, share: 0.1 }
+export const WIDE: { readonly from: number; readonly share: number } = { from: 100, share: 0.1 }
 
 const partOf = ({ from, to }: Release): string => (from === to ? 'settings' : isImageVersion(to) ? 'version' : 'program')
 

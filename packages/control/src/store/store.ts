@@ -33,6 +33,9 @@ interface Folder {
 /** The start of a key up to its first slash, or '' if it has none. */
 const folderOf = (key: string): string => key.slice(0, key.indexOf('/') + 1)
 
+/** The folders of the notes that each concern one workload or one node. A release writes some for each of its workloads. */
+const NOTES: readonly string[] = ['memos/', 'calls/', 'checks/', 'settings/', 'usage/']
+
 export const putLive = (key: string, value: unknown): TransactionStep => ({ put: LIVE + key, value: JSON.stringify(value) })
 export const deleteLive = (key: string): TransactionStep => ({ delete: LIVE + key })
 
@@ -70,6 +73,8 @@ export class Store {
   /** The revision that the mirror shows, or -1 until it has been read. */
   revision = -1
   readonly #changed = new Notifier()
+  /** Who waits in `changesWith`, by the key of the note. */
+  readonly #noteChanged = new Map<string, Notifier>()
   readonly #open: () => Promise<Kv>
   #kv: Promise<Kv> | undefined
   #folders = new Map<string, Folder>()
@@ -121,6 +126,17 @@ export class Store {
   async *changes(signal: AbortSignal): AsyncIterable<void> {
     while (!signal.aborted) {
       const changed = this.#changed.wait()
+      yield
+      await unlessAborted(signal, changed).catch(() => undefined)
+    }
+  }
+
+  /** As `changes`, but of the notes only that with the key `note()` counts. So one write does not wake a follower for each workload. */
+  async *changesWith(note: () => string, signal: AbortSignal): AsyncIterable<void> {
+    while (!signal.aborted) {
+      const notifier = this.#noteChanged.get(note()) ?? new Notifier()
+      this.#noteChanged.set(note(), notifier)
+      const changed = notifier.wait()
       yield
       await unlessAborted(signal, changed).catch(() => undefined)
     }
@@ -188,7 +204,7 @@ export class Store {
   async load(): Promise<number> {
     const { entries, revision } = await this.readAll(LIVE)
     this.#folders = new Map()
-    this.#apply(entries, revision)
+    this.#apply(entries, revision, true)
     return revision
   }
 
@@ -217,6 +233,7 @@ export class Store {
   #apply(
     changes: readonly (Pick<KvEntry, 'key' | 'revision' | 'createRevision'> & { readonly value?: Uint8Array | undefined })[],
     to: number,
+    isWhole = false,
   ): void {
     for (const { createRevision, key, revision, value } of changes) {
       const name = key.slice(LIVE.length)
@@ -228,5 +245,10 @@ export class Store {
     }
     this.revision = to
     this.#changed.notify()
+    const names = changes.map(({ key }) => key.slice(LIVE.length))
+    for (const name of !isWhole && names.every((one) => NOTES.includes(folderOf(one))) ? names : this.#noteChanged.keys()) {
+      this.#noteChanged.get(name)?.notify()
+      this.#noteChanged.delete(name)
+    }
   }
 }

@@ -2,6 +2,7 @@ import { natLabObstacle } from '@dwcp/sim/nat'
 import type { Suite } from '../harness/suite.js'
 import { idleCase } from './fleet/idle-case.js'
 import { type PlaneSize, planeCase } from './fleet/plane-case.js'
+import { releaseCase } from './fleet/release-case.js'
 import { type FleetSize, sizeCase } from './fleet/size-case.js'
 import { canGoOn } from './machines.js'
 
@@ -18,11 +19,19 @@ export const suite: Suite = {
   tools: [],
   async cases(context) {
     if (!canGoOn(context, 'network namespaces', natLabObstacle())) return []
-    if (context.short) return [idleCase(1000, false), sizeCase('a fleet of 10', SHORT), planeCase('the control plane of 10', SHORT_PLANE)]
+    if (context.short)
+      return [
+        idleCase(1000, false),
+        sizeCase('a fleet of 10', SHORT),
+        planeCase('the control plane of 10', SHORT_PLANE),
+        releaseCase('a release to 3', 3),
+      ]
     // Twenty processes that take turns on two cores would spend their time on cold caches, and each would wait seconds for its turn.
     const large = { ...USUAL, nodesInProcess: 125, gapMs: 12_000, restMs: context.durationMs ?? 600_000 }
     return [
       idleCase(60_000, true),
+      releaseCase('a release to 100 classes', 100),
+      releaseCase('a release to 1,000 classes', 1000),
       sizeCase('50 nodes', { ...USUAL, nodes: 50, besideRelease: true }),
       sizeCase('150 nodes', { ...USUAL, nodes: 150, restMs: context.durationMs ?? USUAL.restMs }),
       sizeCase('250 nodes', { ...large, nodesInProcess: 65, nodes: 250 }),

@@ -55,6 +55,7 @@ answerParent({
   start: async ({ root, nodes: all }: NodesOrder) => void (await Promise.all(all.map((options) => startOne(root, options)))),
   call: ({ id, operation, args }: { id: string; operation: string; args?: Record<string, unknown> }) =>
     nodeNamed(id).operations.call(operation, args),
+  port: (id: string) => nodeNamed(id).address.port,
   leads: (id: string) => nodeNamed(id).group.status().role === 'leader',
   hasJoined: ({ id, count }: { id: string; count: number }) => knows(nodeNamed(id), count),
   /** Names a node that does not count so many nodes as alive. */

@@ -67,6 +67,11 @@ export class Probes {
     return this.#open.size > 0
   }
 
+  /** Whether a probe has lately been answered after its time. Busy hosts do that, while a broken network loses the probe. */
+  get areAnswersLate(): boolean {
+    return this.#context.nowMs < this.#busyUntilMs
+  }
+
   hasHeard(id: NodeId): boolean {
     return this.#heardAtMs.has(id)
   }
@@ -188,6 +193,6 @@ export class Probes {
    */
   #relaysFor(target: NodeId): number {
     if (this.#table.liveCount <= SMALL_FLEET || this.#silent.has(target)) return RELAYS
-    return this.#context.nowMs < this.#busyUntilMs ? 0 : 1
+    return this.areAnswersLate ? 0 : 1
   }
 }

@@ -54,8 +54,8 @@ export class Suspicions {
     return false
   }
 
-  /** Whether several members that were taken for silent have answered lately. The next one is then probably only late too. */
-  get areHostsBusy(): boolean {
+  /** Whether several members that were taken for silent have answered lately. */
+  get hasFalseAlarms(): boolean {
     return this.#context.nowMs < this.#busyUntilMs
   }
 

@@ -242,7 +242,9 @@ export class Swim {
     if (this.#table.get(id)?.claim.incarnation !== incarnation) return
     const { self, time } = this.#context
     const silence = this.#spared.get(id) ?? time.stopwatch()
-    const isLikelyWrong = this.#table.liveCount > SMALL_FLEET && this.#suspicions.areHostsBusy && silence.elapsedMs < GRACE_MS
+    // An outage of the network causes false alarms too, and must not delay the next verdict.
+    const areHostsBusy = this.#suspicions.hasFalseAlarms && this.#probes.areAnswersLate
+    const isLikelyWrong = this.#table.liveCount > SMALL_FLEET && areHostsBusy && silence.elapsedMs < GRACE_MS
     // The answer may only wait to be read, and each member would have to verify the accusation and its refutation. That load would make
     // more answers late. To confirm what another member has found costs no further refutation.
     if ((!silence.mayJudge || isLikelyWrong) && !this.#suspicions.isAccused(id)) return void this.#spared.set(id, silence)

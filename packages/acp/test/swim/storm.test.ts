@@ -174,3 +174,16 @@ test.each([
   starve(10_000)
   expect(view.get('n1')?.state).toBe('gone')
 })
+
+test.each([1, 2, 3])('an outage of the network does not make a large fleet wait for a silent member (seed %i)', (seed) => {
+  const fleet = new SimulatedFleet(40, { seed })
+  fleet.run(20_000)
+  const falseAlarms = fleet.sightings('suspect')
+  fleet.world.network.partition([fleet.ids.slice(0, 20), fleet.ids.slice(20)])
+  fleet.run(3000)
+  fleet.world.network.heal()
+  fleet.msUntil('alive')
+  expect(falseAlarms.length).toBeGreaterThan(100)
+  fleet.at('n7').node.crash()
+  expect(fleet.msUntil('gone', ['n7'], fleet.without('n7'))).toBeLessThan(6000)
+})

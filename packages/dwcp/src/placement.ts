@@ -48,5 +48,6 @@ export {
   replayCluster,
 } from '@dwcp/itp/trace'
 export { type FilteredNode, type NodeRequirements, siteOf, whyForbidden, whyIneligible } from './fleet/node-filter.js'
+export { featureOfProgram } from './kinds/kind-names.js'
 export { createNodePlacer, PLACEMENT_OBJECTIVES } from './node/node-placer.js'
 export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from './scheduling/workload-placer.js'

@@ -1,4 +1,5 @@
 import { backupInWords, type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
+import { featureOfProgram } from '@dwcp/core/placement'
 import { declaredBy } from '../plan/declared.js'
 import { NOTHING } from '../plan/node-load.js'
 import { planDeclared } from '../plan/plan.js'
@@ -46,6 +47,7 @@ export function observe(parts: Parts): Observed {
   const usage = new Map(ids.map((id) => [id, contents.usage(id)]))
   const watching = new Set(ids.filter((id) => id === node.id || node.fleet.supports(id, 'health')))
   const isMixed = hasOlderMembers(parts)
+  const tooOldFor = { migrations: ids.filter((id) => id !== node.id && !node.fleet.supports(id, 'migrations')) }
   const workloads = new Map<string, ObservedWorkload>()
   for (const { ended, epoch, keepers, owner, workload } of node.ownership.allKnown()) {
     const said = published.get(`${owner} ${workload}`)
@@ -58,7 +60,9 @@ export function observe(parts: Parts): Observed {
     const health = declared && healthOf(parts.store, declared, checkSubject(declared, epoch, program, settings))
     const problem = report === undefined ? down.get(`${owner} ${workload}`) : undefined
     const why = problem === undefined ? undefined : whyUnloaded(parts, workload, problem)
-    workloads.set(workload, { node: owner, epoch, ended, keepers, report, health, use: usage.get(owner)?.get(workload), ...why })
+    const feature = featureOfProgram(said?.durable?.program)
+    const use = usage.get(owner)?.get(workload)
+    workloads.set(workload, { node: owner, epoch, ended, keepers, tooOld: feature && tooOldFor[feature], report, health, use, ...why })
   }
   const handOvers = new Map<string, WorkloadReport>()
   const split = splitShards(contents.handOvers, node)

@@ -171,7 +171,7 @@ export class Placement {
   }
 
   keepersFor(name: string): readonly string[] {
-    return [...this.nodes].flatMap(([id, node]) => (node.mayKeep(this.#round.declared.get(name)) ? [id] : []))
+    return [...this.nodes].flatMap(([id, node]) => (this.#mayKeep(node, name) ? [id] : []))
   }
 
   /** Spot machines keep no copies for others, so one replica is enough. */
@@ -182,8 +182,12 @@ export class Placement {
     const isAlone = spec.replicas === undefined && keepers?.length === 1 && report?.condition === 'running'
     if (!isDurable) return true
     if ((spec.replicas ?? this.#defaultReplicas) === 0 || isAlone) return false
-    for (const node of this.nodes.values()) if (node.mayKeep(workload)) return true
+    for (const node of this.nodes.values()) if (this.#mayKeep(node, name)) return true
     return false
+  }
+
+  #mayKeep(node: NodeLoad, name: string): boolean {
+    return node.mayKeep(this.#round.declared.get(name)) && !this.#round.live(name)?.tooOld?.includes(node.id)
   }
 
   #note(workload: Declared, node: NodeLoad): void {

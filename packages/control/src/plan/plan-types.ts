@@ -40,6 +40,8 @@ export interface ObservedWorkload {
   readonly ended?: string | undefined
   /** Present for a durable workload. */
   readonly keepers?: readonly string[] | undefined
+  /** The members whose version could not run its program. A copy there would not count. */
+  readonly tooOld?: readonly string[] | undefined
   /** What its owner says of it. Absent while the owner says nothing. */
   readonly report?:
     | {

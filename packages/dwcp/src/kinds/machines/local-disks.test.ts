@@ -20,6 +20,7 @@ test('disks that get a new generation while a look is busy with others are not t
     clock,
     options: { id: 'a' },
     kinds: { drivers: [driver], find: () => driver },
+    table: new Set(),
     room: { needsOf: () => ({}) },
     ownership: { known: () => undefined },
     migrator: { arrival: () => undefined, phase: () => undefined },

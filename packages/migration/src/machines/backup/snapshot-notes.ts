@@ -1,8 +1,8 @@
 // A file that was deleted by hand leaves no trace among the others. So each snapshot has a note in another folder. A note is written after
 // its file has come and removed before that goes, so no crash leaves one without its file.
-import { mkdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises'
+import { mkdir, rm, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ignoring, syncDirectory } from '@dwcp/base'
+import { ignoring, readFileLimited, syncDirectory } from '@dwcp/base'
 import type { Snapshot } from '@dwcp/interface'
 import * as v from 'valibot'
 import { fileNameOf, type Link, namesIn, STATE } from './snapshot-files.js'
@@ -10,6 +10,7 @@ import { fileNameOf, type Link, namesIn, STATE } from './snapshot-files.js'
 /** What is known of a snapshot without its file. */
 type Note = Pick<Snapshot, 'workload' | 'name' | 'takenMs' | 'identity'> & { readonly state: string }
 
+const NOTE_BYTES_MAX = 65_536
 const Stored = v.pipe(
   v.string(),
   v.parseJson(),
@@ -19,7 +20,8 @@ const Stored = v.pipe(
 export async function notesIn(folder: string): Promise<readonly Note[]> {
   const notes: Note[] = []
   for (const state of (await namesIn(folder)).filter((name) => STATE.test(name))) {
-    const { output, success } = v.safeParse(Stored, await readFile(join(folder, state), 'utf8').catch(ignoring('ENOENT')))
+    const bytes = await readFileLimited(join(folder, state), { maxBytes: NOTE_BYTES_MAX }).catch(ignoring('ENOENT'))
+    const { output, success } = v.safeParse(Stored, bytes?.toString())
     if (success) notes.push({ ...output, state })
   }
   return notes

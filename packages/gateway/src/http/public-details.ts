@@ -32,9 +32,11 @@ export function errorForTenant(error: unknown, tenant: string): unknown {
   if (!isDwcpError(error)) return error
   const { code, message, name, retryable, stack } = error
   const isOwn = (one: unknown): boolean => typeof one === 'string' && one.startsWith(`${tenant}/`)
+  // A foreign workload answers as a missing one, with the name that the caller has given.
+  const isAsked = (one: unknown): boolean => message === `there is no workload ${String(one)}`
   const own = Object.entries(error.details).flatMap(([key, value]): [string, unknown][] => {
     if (key === 'workloads') return [[key, Array.isArray(value) ? value.filter(isOwn) : []]]
-    return key === 'refused' || ((key === 'workload' || key === 'machine') && !isOwn(value)) ? [] : [[key, value]]
+    return key === 'refused' || ((key === 'workload' || key === 'machine') && !isOwn(value) && !isAsked(value)) ? [] : [[key, value]]
   })
   return Object.assign(new DwcpError(code, message, { retryable, details: Object.fromEntries(own) }), { name, stack })
 }

@@ -132,6 +132,8 @@ export class Fleet {
     const product = this.options.released?.includes(name) ? this.products.released : this.products.today
     if (product === undefined) throw new Error(`${name} runs the last release, and the run was given no checkout of that`)
     const node = new NodeHost(this.#parts, name, product)
+    // The last release does not sync the names of its new directories.
+    node.host.disk.syncsAllNames = Boolean(this.options.released?.length)
     this.nodes.push(node)
     return node
   }

@@ -1,6 +1,6 @@
 // The command `npm run simulate`.
 import { randomInt } from 'node:crypto'
-import { readFileSync, writeSync } from 'node:fs'
+import { readFileSync, realpathSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { inspect, parseArgs } from 'node:util'
 import { editsOf } from '../bundle/diff.js'
@@ -64,7 +64,7 @@ const { positionals, values } = await Promise.resolve()
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 const note = (line: string): void => void process.stderr.write(`${line}\n`)
 /** npm runs a script in the repository's root, and says where the user is. */
-const pathOf = (given: string): string => resolve(process.env['INIT_CWD'] ?? '', given)
+const pathOf = (given: string): string => realpathSync(resolve(process.env['INIT_CWD'] ?? '', given))
 const processorSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6
 
 function countOf(name: string, given: string | undefined, fallback: number, least = 1): number {

@@ -37,6 +37,8 @@ export class Disk {
   /** Who watches which directory. They hear of changes of its names, and of the files in it. */
   readonly watchers: Map<() => void, Inode> = new Map()
   #usedPages = 0
+  /** Whether the sync of a directory also stores the earlier names of all others, as ext4 does. */
+  syncsAllNames = false
   #inodes = 0
   #powerCuts = 0
   readonly #root: Inode
@@ -113,7 +115,7 @@ export class Disk {
   sync(inode: Inode, done: (error?: Error) => void): void {
     const powerCuts = this.#powerCuts
     const flush = inode.beginFlush()
-    const names = inode.entries && this.#changesIn(inode.entries)
+    const names = inode.entries && (this.syncsAllNames ? new Set(this.#journal) : this.#changesIn(inode.entries))
     const complete = (): void => {
       if (powerCuts !== this.#powerCuts) return
       if (this.hangs) return this.whenResumed(complete)

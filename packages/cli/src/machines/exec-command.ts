@@ -1,12 +1,6 @@
 import type { Command } from '../command.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
-
-export interface ExecFlags extends DirectoryFlags {
-  readonly tty?: boolean
-  readonly env?: readonly string[]
-  readonly user?: string
-  readonly workdir?: string
-}
+import { addDirectoryFlag } from '../control/node-flags.js'
+import type { ExecFlags } from './exec.js'
 
 export function addExecCommand(program: Command): void {
   addDirectoryFlag(program.command('exec'))

@@ -3,11 +3,18 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ControlArguments, codeOf, disposable, LinkedAbort, onAbort, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
+import type { DirectoryFlags } from '../control/node-flags.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { readEnv } from '../settings/env-flags.js'
-import type { ExecFlags } from './exec-command.js'
 import { explainOldNode, reachMachine } from './reach-machine.js'
+
+export interface ExecFlags extends DirectoryFlags {
+  readonly tty?: boolean
+  readonly env?: readonly string[]
+  readonly user?: string
+  readonly workdir?: string
+}
 
 interface Output {
   readonly stdout: string

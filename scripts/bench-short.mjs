@@ -16,7 +16,6 @@ const SLOW = [
   'crowd',
   'fleet',
   'anywhere',
-  'soak',
   'upgrade',
   'backup',
   'handover',

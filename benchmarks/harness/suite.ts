@@ -57,7 +57,7 @@ export interface Case {
 export interface SuiteContext {
   /** Small data and one run. This shows that everything works and is correct; the times mean nothing. */
   readonly short: boolean
-  /** How long a suite that runs for a time should last, if the user has said so. */
+  /** How long a case that runs for a time should last, if the user has said so. */
   readonly durationMs?: number | undefined
   /** Whether a case of this name will run. The data of other cases need not be made. */
   wanted(caseName: string): boolean

@@ -27,7 +27,7 @@ jobs:
       # The nightly run and a release include the checks that are too slow for each commit.
       - run: .ci/run ${{ github.event_name != 'push' && github.event_name != 'pull_request' && '--all' || '' }}
 
-  # The set-up from a fresh clone, the demo, and the checks that .ci/run makes under Wine.
+  # The set-up from a fresh clone, the demo, and the checks that .ci/run --all makes under Wine.
   systems:
     strategy:
       fail-fast: false

@@ -32,7 +32,7 @@ import { startStopped } from './start-stopped.js'
 import { emulationText } from './workload-text.js'
 
 /** The statuses in which a workload that exists gives no answers. */
-const DOWN_STATUSES: readonly unknown[] = ['failed', 'blocked', 'recovering', 'unreachable']
+const DOWN_STATUSES: readonly unknown[] = ['failed', 'blocked', 'recovering', 'unreachable', 'lost']
 
 interface StartFlags
   extends DirectoryFlags,
@@ -134,6 +134,7 @@ export function addStartCommands(program: Command): void {
       if (status.pending) output.line(`  ${status.pending}`)
       const warning = status.isNew === false ? undefined : failoverWarning(durable?.takeOverMs)
       if (warning) printWarning(warning)
+      if (status.status === 'lost') printWarning(`${status.id} was not started: restore it, or give its state up with dwcp end`)
       if (status.ignored) printWarning(status.ignored)
       if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
       if (status.whyEmulated) printWarning(`${status.id} ${emulationText(status.whyEmulated)}`)

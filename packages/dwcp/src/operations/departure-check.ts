@@ -64,9 +64,11 @@ export async function checkDeparture(
   const others = new Set(affected.flatMap(({ keepers = [] }) => keepers.filter((id) => !names.includes(id) && isUp(id))))
   const hasUsableCopy = await askForCopies(others, context)
   const who = names.join(', ')
-  const stranded = find(({ owner }) => step === 'remove' && names.includes(owner) && isUp(owner))
+  const missing = fleet.statuses.missing()
+  const lost = affected.flatMap(({ workload }) => (missing.includes(workload) ? [workload] : []))
+  const stranded = find(({ owner, workload }) => step === 'remove' && names.includes(owner) && isUp(owner) && !lost.includes(workload))
   const onlyCopies = affected.flatMap(({ keepers = [], workload }) =>
-    stranded.includes(workload) || keepers.some((id) => hasUsableCopy(id, workload)) ? [] : [workload],
+    [...lost, ...stranded].includes(workload) || keepers.some((id) => hasUsableCopy(id, workload)) ? [] : [workload],
   )
   const machines = find(
     ({ owner, workload }) => step === 'bury' && names.includes(owner) && fleet.view.outlivingHolder(workload)?.node === owner,
@@ -76,12 +78,13 @@ export async function checkDeparture(
     return [there, ...keepers].some((one) => names.includes(one)) && !hasAnother && sizeBytes > 0 ? [id] : []
   })
   const risks = [
+    [lost, `would stay lost even if the files of ${who} came back, so put those back, or use "backup restore --in-place" or "end" first`],
     [stranded, `would be stranded outside of the group, so drain ${who} first`],
     [onlyCopies, `could be lost for good, since no other running node has a copy that it can run, so start ${who} again`],
     [machines, `may still run, since a virtual machine outlives its node, and its disks are only on that host, so start ${who} again`],
     [off, `could not start again, since the newest disks are only on ${who}, so start and drain that first`],
   ] as const
-  const workloads = [...stranded, ...onlyCopies, ...machines, ...off]
+  const workloads = [...lost, ...stranded, ...onlyCopies, ...machines, ...off]
   if (workloads.length === 0) return
   const text = risks.flatMap(([atRisk, why]) => (atRisk.length === 0 ? [] : `${listOf(atRisk)} ${why}`)).join('; ')
   throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${text}; or give --force to ${step} ${who} all the same`, { details: { workloads } })

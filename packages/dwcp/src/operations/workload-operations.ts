@@ -13,6 +13,7 @@ import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
 const PROGRESS_EVERY_MS = 40
+const SPECS_WAIT_MS = 3_000
 /** How far the forecast of each link looks ahead. */
 const FORECAST_MS = 10_000
 /** How long libvirt is kept waiting for the class of a new link, which decides whether baselines are kept. */
@@ -195,8 +196,10 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({}),
     result: v.null(),
-    async handle(_args, { context: { rules }, node, signal }) {
-      await rules.refresh('', signal)
+    async handle(_args, { context: { clock, rules }, node, signal }) {
+      // A node that has restarted without a majority knows no specs, and obeys none.
+      await unlessLate(clock, SPECS_WAIT_MS, rules.refresh('', signal))
+      signal?.throwIfAborted()
       if (rules.isDrained())
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${node.id} drains it: take "drain" out of that spec, and apply it`)
       node.fleet.setDraining(false)

@@ -172,10 +172,11 @@ export class WorkloadTable {
   answering(id: WorkloadId): Answering | undefined {
     const workload = this.find(id)
     if (workload !== undefined) return answeringOf(workload, this.#parts.kind)
-    // No keeper will take over a workload whose only copy cannot be loaded, or that waits for a keeper.
+    // No keeper will take over a workload whose only copy cannot be loaded, that is lost, or that waits for a keeper.
     const error = this.#durable?.loaded.refusalOf(id)
     const copies = error === undefined ? undefined : this.#durable?.owned(id)?.keepers?.length
-    const isStuck = copies === 1 || (copies !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD'))
+    const isHopeless = isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') || this.#durable?.loaded.isCopyLost(id)
+    const isStuck = copies === 1 || (copies !== undefined && isHopeless)
     return isStuck ? { request: () => Promise.reject(error) } : undefined
   }
 

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { inGroup, says, soon } from './in-group.ts'
 import { RUN_MS } from './products.ts'
+import { kill, restart } from './stores.ts'
 import { withTrio } from './trio.ts'
 
 const LONG = { timeout: RUN_MS }
@@ -60,6 +61,12 @@ inGroup('a drain that a spec declares is undone only by that spec', async (fleet
   await says(b, 'drain --undo', 1, 'the spec of n1 drains it')
   await declare(false)
   await soon(fleet, () => says(b, 'drain --undo', 0))
+})
+
+inGroup('a drain is undone on a node that has restarted without a majority', async (fleet, a, b, c) => {
+  kill(a, b, c)
+  await restart(fleet, a)
+  await says(a, 'drain --undo', 0)
 })
 
 test('an idle client follows its workload while one node after the other gets a new address', LONG, () =>

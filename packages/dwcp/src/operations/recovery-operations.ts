@@ -1,5 +1,5 @@
 import { Deferred, disposable, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, type NodeId } from '@dwcp/interface'
+import { DwcpError, type Grant, isDwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { membersOf } from '../membership/group-members.js'
@@ -243,10 +243,14 @@ async function recoverHere(
     throw refusal(`the members that do not answer are now ${lost.join(', ') || 'none'}: nothing was changed, so give the command again`)
   // Once there is a majority, the workloads answer at once. Entries that are not applied may name other keepers for any of them.
   const doubted = new Set(unseen?.workloads)
-  for (const { copies, id: member } of unseen === undefined || isBegun ? [] : survivors) {
+  const doubt = async ({ copies, id: member }: Holdings): Promise<void> => {
     const workloads = copies.flatMap(({ id }) => (isPartial || doubted.has(id) ? [id] : []))
-    await doubtCopiesOn(member, { lost, workloads }, context)
+    if (workloads.length > 0) await doubtCopiesOn(member, { lost, workloads }, context)
   }
+  // One that has come back without its log takes no order until it knows the members again.
+  const newcomers: Holdings[] = []
+  for (const one of unseen === undefined || isBegun ? [] : survivors)
+    await doubt(one).catch((error: unknown) => (isDwcpError(error, 'ERR_CORE_NO_MEMBER') ? newcomers.push(one) : Promise.reject(error)))
   const { closing, recoveries } = context.context
   let survey: Survey
   {
@@ -260,6 +264,7 @@ async function recoverHere(
   await recoveries.write({ ...note, voters })
   const add = voters.filter((id) => node.group.status().members.learners.includes(id) && survivors.some((one) => one.id === id))
   if (add.length > 0) await changeMembers({ add, learn: [], remove: [] }, {}, context)
+  for (const one of newcomers) await doubt(one)
   // This comes last, since it ends workloads, and so frees their names.
   for (const name of lost) await node.ownership.declareNodeDead(name, { signal: context.signal })
   await recoveries.write(note)

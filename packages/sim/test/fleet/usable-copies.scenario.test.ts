@@ -80,6 +80,23 @@ inGroup('recover takes no members that have just come back empty for a majority'
   await says(leader, 'kv put colour red', 0)
 })
 
+for (const [what, files] of [
+  ['all their data', /\/state\//],
+  ['their logs', /\/consensus\//],
+] as const)
+  inGroup(`recover works with members that have lost ${what}, and know no group yet`, async (fleet, a, b, c) => {
+    await store(fleet, 'w', b, c)
+    kill(a, b, c)
+    for (const node of [b, c]) {
+      node.flags = node.flags?.replace(/--group \S+/, '--group -')
+      node.logs.distrust()
+      node.host.disk.erase(files)
+    }
+    await restart(fleet, a, b, c)
+    await says(a, 'cluster recover --yes', 0)
+    await says(a, 'kv put colour red', 0)
+  })
+
 inGroup('members that have all lost their data are told to begin anew', async (fleet, a, b, c) => {
   for (const node of [a, b, c]) node.flags = node.flags?.replace(/--group \S+/, '--group -')
   await Promise.all([a, b, c].map((node) => node.wipe()))

@@ -32,6 +32,8 @@ export const UNDAMAGED = 'only faults damage files'
 
 /** How a node says that its own files, or those of another, are not as they were left. */
 const DAMAGE = /a copy is bad|is an old copy|came back without|cannot be read|damaged/i
+/** A copy is also bad after a sync has failed. */
+const FAILED_DISK = /check the disk and restart the node/
 /** The commands that write files themselves, and where. */
 const WRITTEN_BY: Readonly<Record<string, string>> = { backup: 'backups', trust: 'identity' }
 
@@ -159,7 +161,8 @@ export class Promises {
 
   /** Replicas would mend what a node has damaged itself, and so hide it. */
   logs(on: Member, text: string): void {
-    if (DAMAGE.test(text) && this.isUndamaged) this.#fail(UNDAMAGED, `no fault has changed a file, and ${on.name} says: ${text.trim()}`)
+    if (DAMAGE.test(text) && !FAILED_DISK.test(text) && this.isUndamaged)
+      this.#fail(UNDAMAGED, `no fault has changed a file, and ${on.name} says: ${text.trim()}`)
   }
 
   #sends(from: Member, cluster: Uint8Array, epoch: number, message: RaftMessage): void {

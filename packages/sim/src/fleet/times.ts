@@ -30,8 +30,8 @@ const PROMISED = {
 
 /** What each time may be exceeded by: for the ticks of timers, an entry in the group's log, and loading the workload. */
 const MARGIN_MS = 1500
-/** A node judges its starvation in periods of this length, of which the first may be a mixed one. */
-const STARVED_MARGIN_MS = 10_000
+/** A calm node looks for stalls every 5 s, and may miss some. It judges them in periods of 10 s, of which the first may be a mixed one. */
+const STARVED_MARGIN_MS = 20_000
 /** The manual says "a few". A voter campaigns after at most two, and a split vote takes two more. */
 const ELECTION_TIMEOUTS = { noticed: 2, over: 4 }
 /** The manual says "some seconds". */
@@ -177,6 +177,6 @@ export const TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void
   },
   'time the problem of a starved host'(scene) {
     const ms = PROMISED.starved + STARVED_MARGIN_MS
-    return expectProblem(scene, 'starve', 'processor', { beginsMs: ms, endsMs: ms, strength: 0.3 })
+    return expectProblem(scene, 'starve', 'processor', { beginsMs: ms, endsMs: ms, strength: 0.6 })
   },
 }

@@ -83,7 +83,9 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
     ? []
     : [contents.spec('workload', workload ?? '')?.spec, ...saved.specs].flatMap((spec) => (spec ? namesOf(spec) : []))
   const isMeant = (name: string): boolean =>
-    workload === undefined ? name.startsWith(`${order.tenant}/`) : [name, programOfShard(name)].includes(workload) || ofSpec.includes(name)
+    workload === undefined
+      ? name.startsWith(`${order.tenant}/`)
+      : [name, `${name}~0`, programOfShard(name)].includes(workload) || ofSpec.includes(name)
   const found = all.filter((part) => isMeant(part.workload))
   if (workload !== undefined && found.length === 0)
     throw backupError(

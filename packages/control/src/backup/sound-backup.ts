@@ -73,7 +73,8 @@ async function soundBefore(place: Place, damagedTime: string, { asker, workload 
 }
 
 /** A name also stands for its shards, and for the workloads of a spec with `count`. */
-const isOf = (wanted: string, name: string): boolean => [name, programOfShard(name), name.replace(/-\d+$/, '')].includes(wanted)
+const isOf = (wanted: string, name: string): boolean =>
+  [name, `${name}~0`, programOfShard(name), name.replace(/-\d+$/, '')].includes(wanted)
 
 function adviceFor(next: Next | undefined, { workload }: Wanted): string {
   const which = workload === undefined ? 'backup' : `backup with ${workload}`

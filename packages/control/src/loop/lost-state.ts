@@ -122,7 +122,9 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
   // A tenant is not told where the cluster keeps its backups.
   const from = (place: string): string => (name.includes('/') ? '' : ` --from '${place.replaceAll("'", "'\\''")}'`)
   const at = backup?.damage === undefined ? backup?.time : backup.damage.next
-  const restore = `restore it${backup ? '' : ' if you have a backup'} (dwcp backup restore --workload ${name}${inPlace}${backup && at ? `${from(backup.place)} --at ${at}` : ''})`
+  // The plain name would also take the sound shards back to the backup.
+  const isSharded = inPlace !== '' && node.ownership.known(`${name}~1`) !== undefined
+  const restore = `restore it${backup ? '' : ' if you have a backup'} (dwcp backup restore --workload ${name}${isSharded ? '~0' : ''}${inPlace}${backup && at ? `${from(backup.place)} --at ${at}` : ''})`
   const anew =
     copies === undefined
       ? `${contents.declared.has(name) ? 'let it begin anew without its state' : 'give it up'} (dwcp end ${name})`

@@ -181,7 +181,7 @@ export async function copyOn(node: NodeId, workload: WorkloadId, context: Operat
   return (await pageOn(node, workload, '', context)).copies[0]
 }
 
-async function verifyOn(
+export async function verifyOn(
   node: NodeId,
   workload: WorkloadId | undefined,
   copies: readonly CopyStatus[],

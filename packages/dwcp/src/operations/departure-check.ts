@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
 import { isRevoked } from '../membership/revoked.js'
 import { whyCannotRun } from '../scheduling/why-cannot-run.js'
+import { verifyOn } from './copy-operations.js'
 import type { OperationContext } from './entry/operation.js'
 import { isLinked, linkLive } from './links-on-demand.js'
 import { surveyMembers } from './member-survey.js'
@@ -62,7 +63,7 @@ export async function checkDeparture(
     grants.filter((grant) => grant.ended === undefined && test(grant)).map(({ workload }) => workload)
   const affected = grants.filter(({ ended, keepers }) => ended === undefined && keepers?.some((id) => names.includes(id)))
   const others = new Set(affected.flatMap(({ keepers = [] }) => keepers.filter((id) => !names.includes(id) && isUp(id))))
-  const hasUsableCopy = await askForCopies(others, context)
+  const hasUsableCopy = await askForCopies(others, affected, context)
   const who = names.join(', ')
   const missing = fleet.statuses.missing()
   const lost = affected.flatMap(({ workload }) => (missing.includes(workload) ? [workload] : []))
@@ -115,6 +116,7 @@ export const snapshotEffects = (leaving: readonly NodeId[], context: OperationCo
 /** Finds out which copies these nodes have and could run. The group's log says only which they should have. */
 async function askForCopies(
   nodes: ReadonlySet<NodeId>,
+  grants: readonly Grant[],
   context: OperationContext,
 ): Promise<(node: NodeId, workload: WorkloadId) => boolean> {
   const { view } = context.fleet
@@ -122,6 +124,12 @@ async function askForCopies(
   const members = membersOf(context.node.group)
   const answers = nodes.size === 0 ? [] : await surveyMembers(context, { except: members.filter((id) => !nodes.has(id)) })
   const held = new Map(answers.map(({ copies, id, runs }) => [id, new Set([...runs, ...copies.map((copy) => copy.id)])]))
+  // A copy may have rotted while its host was off. Only a workload that runs from one shows without a check that it is good.
+  const running = new Set(answers.flatMap(({ id, runs }) => (nodes.has(id) ? runs : [])))
+  for (const { keepers = [], workload } of grants.filter((grant) => !running.has(grant.workload)))
+    for (const node of keepers.filter((id) => nodes.has(id) && held.get(id)?.has(workload)))
+      for (const finding of await verifyOn(node, workload, [], context))
+        if (finding.outcome === 'bad') held.get(finding.node)?.delete(workload)
   return (node, workload) => {
     if (!nodes.has(node) || !members.includes(node)) return false
     // An older version cannot say what it has.

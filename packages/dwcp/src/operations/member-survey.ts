@@ -91,9 +91,9 @@ export async function holdingsOf(context: OperationContext): Promise<Holdings> {
   const isAlone = logEnd !== undefined && [...members.incoming, ...members.outgoing].every((id) => id === node.id)
   const durable = runtime.durable.current
   const { last } = recoveries
-  const ages = new Map(
-    durable?.checks.list().map(({ ageMs, workload }) => [workload, ageMs === undefined ? {} : { ageMs: Math.ceil(ageMs) }]),
-  )
+  const checked = durable?.checks.list() ?? []
+  const ages = new Map(checked.map(({ ageMs, workload }) => [workload, ageMs === undefined ? {} : { ageMs: Math.ceil(ageMs) }]))
+  const bad = new Set(checked.flatMap(({ state, workload }) => (state === 'bad' ? [workload] : [])))
   return {
     id: node.id,
     cluster: clusterOf(options.group),
@@ -105,7 +105,7 @@ export async function holdingsOf(context: OperationContext): Promise<Holdings> {
     runs: runtime.table.names(),
     copies: (durable?.stores.list() ?? []).flatMap(({ id, content }) => {
       const end = content?.ends.at(-1)
-      return end === undefined ? [] : [{ id, term: Math.max(0, end.term), index: Math.max(0, end.index), ...ages.get(id) }]
+      return end === undefined || bad.has(id) ? [] : [{ id, term: Math.max(0, end.term), index: Math.max(0, end.index), ...ages.get(id) }]
     }),
   }
 }

@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import type { NodeHost } from '../../src/fleet/node-host.ts'
 import { inGroup, says, soon } from './in-group.ts'
-import { get, kill, put, restart, store } from './stores.ts'
+import { get, grantOn, kill, put, restart, store } from './stores.ts'
 
 const COPIES = /\/durable\//
 
@@ -25,6 +25,19 @@ inGroup('a workload whose owner and replica have no copy is lost, holds up no ba
   await says(a, 'backup run --to others', 0, 'gone, which is lost')
   await says(a, 'backup restore --from backups --workload gone --in-place --yes', 0)
   expect(await get(a, 'gone')).toBe('gone')
+  await soon(fleet, () => says(a, 'fleet --check', 0))
+})
+
+inGroup('the advice for a lost first shard restores that one alone', async (fleet, a, b) => {
+  b.put('shards.wasm', fleet.products.today.buildClass('export default class Counter { count = 0; add() { return ++this.count } }'))
+  await says(b, 'start shards.wasm --id w --durable --shards 2 --replicas 0', 0)
+  if (grantOn(b, 'w~1')?.owner !== a.name) await says(b, `migrate w~1 --to ${a.name} --exceed-downtime`, 0)
+  await says(a, 'backup run --to backups', 0)
+  kill(b)
+  eraseCopies(b)
+  await restart(fleet, b)
+  await soon(fleet, () => says(a, 'fleet --check', 1, 'backup restore --workload w~0 --in-place'))
+  expect(await says(a, 'backup restore --from backups --workload w~0 --in-place --yes', 0, 'w, which was not running')).not.toContain('w~1')
   await soon(fleet, () => says(a, 'fleet --check', 0))
 })
 
@@ -51,6 +64,17 @@ inGroup('the owner of the only copy is neither buried nor replaced while its rep
   const spare = await fleet.addSpare()
   for (const command of ['bury n1', 'remove n1', `replace n1 ${spare.name}`])
     await says(a, `cluster ${command}`, 1, 'w could be lost for good')
+  await restart(fleet, b)
+  expect(await get(a, 'w')).toBe('w')
+})
+
+inGroup('the owner is not buried while the copy of its replica has rotted, which nobody has read yet', async (fleet, a, b, c) => {
+  await store(fleet, 'w', b, c)
+  kill(b, c)
+  expect(c.host.disk.rot(/\.image$/)).toBeDefined()
+  c.logs.distrust()
+  await restart(fleet, c)
+  for (let tries = 0; tries < 2; tries++) await says(a, 'cluster bury n1', 1, 'w could be lost for good')
   await restart(fleet, b)
   expect(await get(a, 'w')).toBe('w')
 })

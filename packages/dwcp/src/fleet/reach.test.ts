@@ -8,6 +8,7 @@ import * as v from 'valibot'
 import { expect, onTestFinished, test } from 'vitest'
 import { Broadcast } from '../broadcast.ts'
 import type { Network } from '../links/network.ts'
+import { createPeerList } from '../links/peer-directory.js'
 import { type NodeMetadata, REACH_LISTED_MAX, RecordSchema } from './fleet-messages.ts'
 import { Reach } from './reach.ts'
 import { whyUnreachable } from './why-unreachable.ts'
@@ -55,7 +56,8 @@ function openFleet(ids: readonly string[]) {
     declare,
     published: () => Object.assign({}, ...reach.records().map(([, record]) => v.parse(RecordSchema, record))),
     fail: (peer: string, error = REFUSED) => failedDials.send({ peer, error }),
-    why: (peer: string, hasTls = true, error = REFUSED) => whyUnreachable(peer, error, { transport, membership, hasTls }),
+    why: (peer: string, hasTls = true, error = REFUSED, given = {}) =>
+      whyUnreachable(peer, error, { transport, membership, peers: createPeerList(given), hasTls }),
     async connect(nodeId: string, stats: Partial<SessionStats> = {}) {
       sessions.set(nodeId, stats)
       changes.send({ kind: 'up', peer: { nodeId, roles: [], domain: 'trusted' } })
@@ -136,6 +138,7 @@ test('in a large fleet the lists are bounded and change seldom, and passing sess
 test('the reason names the cause and the remedy, and no hidden node as a relay', async () => {
   const { connect, declare, why } = openFleet(['b'])
   expect(why('b', false)).toMatch(/^b does not answer at b:7400, and a relay needs TLS\. .*dwcp trust.*--advertise$/)
+  expect(why('b', false, REFUSED, { b: 'old:7400' })).toContain('at old:7400 (it announces b:7400, so check --peer)')
   expect(why('b')).toContain('Upgrade b')
   expect(why('b', true, new DwcpError('ERR_AMST_TLS', 'its certificate has expired'))).toBe('its certificate has expired')
   declare('b', 'alive', { relays: true, isHidden: true })

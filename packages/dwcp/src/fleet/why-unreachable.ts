@@ -1,12 +1,14 @@
 import type { Membership } from '@dwcp/acp/swim'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { Network } from '../links/network.js'
+import { formatAddress } from '../links/peer-directory.js'
 import { type NodeMetadata, parseMetadata } from './fleet-messages.js'
 import type { FleetView } from './fleet-view.js'
 
 interface Parts {
   readonly transport: Pick<Network['transport'], 'sessionStats'>
   readonly membership: Pick<Membership, 'member' | 'members'>
+  readonly peers: Pick<Network['peers'], 'lookup'>
   readonly hasTls: boolean
 }
 
@@ -22,7 +24,9 @@ export function whyUnreachable(peer: NodeId, error: DwcpError | undefined, parts
   if (error !== undefined && REFUSALS.includes(error.code) && !metadata?.isHidden) return error.message
   const [cause, remedy] = whyNoRelay(peer, metadata, parts)
   const advertise = `give ${peer} an address that others can dial, with --advertise`
-  return `${peer} does not answer at ${member?.address}, and ${cause}. ${remedy}, or ${advertise}`
+  const [dialled = member?.address] = parts.peers.lookup(peer).map(formatAddress)
+  const hint = dialled === member?.address ? '' : ` (it announces ${member?.address}, so check --peer)`
+  return `${peer} does not answer at ${dialled}${hint}, and ${cause}. ${remedy}, or ${advertise}`
 }
 
 /** The cause and the remedy, if the fleet knows that two nodes get no session. */

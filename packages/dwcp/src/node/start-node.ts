@@ -198,7 +198,7 @@ async function openParts(
   const hasContacts = contacts().length + formerContacts.length > 0 || group !== undefined
   const membership = startGossip({ ...gossip, network, isCatchingUp, hasContacts, isMigrating, metadata: metadataOf(context), own })
   const explain = (peer: NodeId, error: DwcpError | undefined): string =>
-    whyUnreachable(peer, error, { transport, membership, hasTls: !!tls })
+    whyUnreachable(peer, error, { transport, membership, peers, hasTls: !!tls })
   const reach = own(new Reach({ network, membership, explain, clock, logger }))
   if (group) void reportEvidence(group.group, reputation)
   const shared = own(

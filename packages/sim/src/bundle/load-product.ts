@@ -52,6 +52,7 @@ const HOOKS: readonly Edit[] = [
   ['packages/migration/src/engine/migrator.ts', 'function', 'createMigrator'],
   ['packages/acp/src/wire/message-codec.ts', 'function', 'encodeMessage'],
   ['packages/acp/src/ownership/rules.ts', 'function', 'applyCommand'],
+  ['packages/acp/src/ownership/rules.ts', 'function', 'recordAfterNodeDeath'],
   ['packages/acp/src/group/epochs/join-group.ts', 'async function', 'joinGroup'],
   ['packages/migration/src/ownership/journal.ts', 'async function', 'openJournal'],
 ].map(([file = '', keyword, name]) => ({

@@ -334,7 +334,7 @@ export const PLANS: Readonly<Record<string, Plan>> = {
       durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') },
     }),
   },
-  elections: { weight: 3, draw: elections, fleet: (dice) => ({ snapshotEntries: dice.one(8, 8, 32) }) },
+  elections: { weight: 4, draw: elections, fleet: (dice) => ({ snapshotEntries: dice.one(8, 32, 1000) }) },
   changes: { weight: 2, draw: changes, kinds: ['program', 'class'] },
   relapses: { weight: 2, draw: relapses, kinds: ['program'], fleet: () => ({ sleepAfterMs: 2000 }), workload: () => ({ pauseMs: 6000 }) },
   backups: { weight: 2, needsToday: true, draw: backups, kinds: ['program'], fleet: () => ({ identities: false }) },
@@ -344,7 +344,8 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     draw: times,
     workload: (dice) => (dice.random.chance(0.4) ? { isDeclared: false, durable: { takeOverMs: dice.one(500, 1500, 6000) } } : {}),
   },
-  neglect: { weight: 1, needsToday: true, draw: (dice, _, fleet) => neglect(dice, fleet), fleet: () => ({ nodes: 3 }) },
+  // Nodes without identities are given their addresses with --peer, which wins over what a node announces.
+  neglect: { weight: 1, needsToday: true, draw: (dice, _, fleet) => neglect(dice, fleet), fleet: () => ({ nodes: 3, identities: true }) },
   moves: {
     weight: 2,
     needsToday: true,

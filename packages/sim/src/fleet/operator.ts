@@ -72,7 +72,9 @@ async function repeat({ fleet }: Scene, on: NodeHost, line: string): Promise<Out
     outcome = await on.dwcp(line)
     // The last release refuses to repeat a recovery that is finished.
     const mayRefuse = on.product !== fleet.products.today && line === 'cluster recover --yes'
-    const isDone = outcome.code === 0 || (mayRefuse && outcome.text.includes('the group needs no recovery'))
+    // An attempt may have finished just before its end. The checks that follow see whether all is there.
+    const isRestored = line === 'backup restore --from backups --yes' && outcome.text.includes('this cluster is not empty')
+    const isDone = outcome.code === 0 || isRestored || (mayRefuse && outcome.text.includes('the group needs no recovery'))
     return isDone ? undefined : fleet.simulation.sleep(3000).then(() => outcome.text.trim() || 'it was ended')
   })
   return outcome

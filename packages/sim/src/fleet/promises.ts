@@ -1,6 +1,7 @@
 // Checks each promise where it is made. Otherwise a broken one would show only if a fault came at the right moment, on enough hosts.
 
-import { type Group, GroupRules, isAllowed, type Order } from '../rules/group-rules.js'
+import { type Group, GroupRules } from '../rules/group-rules.js'
+import { isAllowed, type Order, type OwnershipRecord, tryBurials, tryOrders } from '../rules/order-rules.js'
 import { type Member, type RaftMessage, RaftRules } from '../rules/raft-rules.js'
 import { type Journal, ON_DISK, type StoredLog, type Wal } from '../rules/stored-logs.js'
 import { HOME } from '../system/file-table.js'
@@ -29,6 +30,7 @@ interface Workload {
 }
 
 export const UNDAMAGED = 'only faults damage files'
+const NEEDS_RIGHT = 'an order needs its right'
 
 /** How a node says that its own files, or those of another, are not as they were left. */
 const DAMAGE = /a copy is bad|is an old copy|came back without|cannot be read|damaged/i
@@ -45,6 +47,7 @@ export class Promises {
   readonly #raft = new Map<string, RaftRules>()
   readonly #group = new GroupRules()
   readonly #waiting = new Set<(event: Event, by: Member | undefined) => void>()
+  readonly #tried = new Set<string>()
   #heartbeatAtMs = 0
 
   constructor(fleet: Fleet, isChecking: boolean) {
@@ -68,6 +71,11 @@ export class Promises {
       this.#waiting.add(hear)
       simulation.later(limitMs, () => hear(awaited, undefined))
     })
+  }
+
+  /** Call this when all hosts begin a new cluster. */
+  forgetRecords(): void {
+    this.#group.records.clear()
   }
 
   /** Those of the newest record that any member has, the owner first. */
@@ -107,7 +115,15 @@ export class Promises {
       applyCommand: (apply: Hooked<Order['answer']>, command: Order['command'], record: Order['record'], nextEpoch: number) => {
         const answer = apply(command, record, nextEpoch)
         if (this.#isChecking && answer.record !== record) this.#applies(on, { command, record, answer })
+        const isFirst = this.#isChecking && answer.record && answer.record !== record && this.#isUntried(answer.record)
+        const wrong = isFirst && tryOrders(answer.record, this.#names, (other, from) => apply(other, from, from.epoch + 1))
+        if (wrong) this.#fail(NEEDS_RIGHT, `${on.name} would carry out ${JSON.stringify(wrong)}`)
         return answer
+      },
+      recordAfterNodeDeath: (bury: Hooked<OwnershipRecord | undefined>, record: OwnershipRecord, ...rest: unknown[]) => {
+        const wrong = this.#isChecking && tryBurials(record, this.#names, (dead) => bury(record, dead, '', ''))
+        if (wrong) this.#fail(NEEDS_RIGHT, `${on.name} would give up more than the copy of ${wrong}: ${JSON.stringify(record)}`)
+        return bury(record, ...rest)
       },
     }
   }
@@ -165,6 +181,15 @@ export class Promises {
       this.#fail(UNDAMAGED, `no fault has changed a file, and ${on.name} says: ${text.trim()}`)
   }
 
+  get #names(): readonly string[] {
+    return this.#fleet.nodes.map(({ name }) => name)
+  }
+
+  #isUntried(record: OwnershipRecord): boolean {
+    const key = JSON.stringify(record)
+    return !this.#tried.has(key) && Boolean(this.#tried.add(key))
+  }
+
   #sends(from: Member, cluster: Uint8Array, epoch: number, message: RaftMessage): void {
     const key = `${cluster.join()} ${epoch}`
     const rules = this.#raft.get(key) ?? new RaftRules(epoch)
@@ -180,7 +205,7 @@ export class Promises {
     const { from, subject, what } = order.command
     // Other members apply it later, and each one again after a restart.
     const isNews = this.#group.records.get(subject)?.epoch === order.record?.epoch
-    if (!isAllowed(order)) this.#fail('an order needs its right', `${on.name} lets ${from} ${what} ${subject}: ${JSON.stringify(order)}`)
+    if (!isAllowed(order)) this.#fail(NEEDS_RIGHT, `${on.name} lets ${from} ${what} ${subject}: ${JSON.stringify(order)}`)
     if (isNews && what === 'succeed' && order.record?.owner !== from) this.failedOverAtMs.set(subject, this.#fleet.simulation.nowMs)
     if (isNews && what !== 'keep')
       this.#tell(

@@ -6,6 +6,7 @@ import { order, orderAfterDryRun } from './operator.js'
 import type { Run, Scene } from './run-state.js'
 import type { Workload } from './workload.js'
 
+const GOSSIP_MS = 1000
 /** What the operator keeps outside the fleet. */
 const KEPT_ELSEWHERE = new RegExp(`^${HOME}/(backups|passphrase)`)
 
@@ -72,6 +73,7 @@ async function wipe(scene: Scene, hosts: readonly NodeHost[]): Promise<void> {
         .get(id)
         ?.find(({ status }) => status === 'lost')?.on
     await fleet.until(`${id} is called lost`, 60_000, () => owner() === undefined && JSON.stringify(workload.views()))
+    await fleet.simulation.sleep(GOSSIP_MS)
     const on = owner() ?? fleet.first
     const { text } = await fleet.first.dwcp(`explain ${id}`)
     const backupTime = /--at ([\w:.-]+)/.exec(text)?.[1]
@@ -95,6 +97,7 @@ export async function loseSite(scene: Scene): Promise<void> {
   run.keys.length = backup.keys
   for (const node of fleet.nodes) node.flags += ` --cluster site-${Math.round(simulation.nowMs)}`
   await Promise.all(fleet.nodes.map((node) => node.erase()).map((switchOn) => switchOn()))
+  promises.forgetRecords()
   await simulation.sleep(5000)
   const attempt = first.dwcp(line)
   await promises.next('order', 5000)

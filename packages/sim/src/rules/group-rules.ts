@@ -1,22 +1,7 @@
-// Follows what the members apply: all must come to the same results, and orders must keep the tables of docs/reference/ownership.md.
+// Follows what the members apply: all must come to the same results, void orders must stay so, and watchers must hear of each change.
+import { isDeepStrictEqual } from 'node:util'
 import { crc32 } from 'node:zlib'
-
-interface OwnershipRecord {
-  readonly workload: string
-  readonly epoch: number
-  readonly owner: string
-  readonly active: boolean
-  readonly givenBy?: string
-  readonly keepers?: readonly string[]
-  readonly ended?: string
-}
-
-/** An order in the group's log, with the record before it, and the answer of a member that has applied it. */
-export interface Order {
-  readonly command: { readonly what: string; readonly from: string; readonly subject: string; readonly epoch: number }
-  readonly record: OwnershipRecord | undefined
-  readonly answer: { readonly record?: OwnershipRecord }
-}
+import type { OwnershipRecord } from './order-rules.js'
 
 interface Entry {
   readonly index: number
@@ -26,8 +11,11 @@ interface Entry {
 
 interface Machine {
   apply(entry: Entry): Uint8Array
-  /** Only the machine of ownership has it. */
+  restore(snapshot: unknown): Promise<void>
+  /** Only the machine of ownership has these. */
   records?(): readonly OwnershipRecord[]
+  get?(workload: string): OwnershipRecord | undefined
+  watch?(workload: string, watcher: () => void): unknown
 }
 
 export interface Group {
@@ -50,12 +38,16 @@ export class GroupRules {
     const mount = group.mount.bind(group)
     group.mount = (name, machine) => {
       const apply = machine.apply.bind(machine)
+      const restore = machine.restore.bind(machine)
+      const whyUnheard = watchAll(machine)
+      const whyRevived = repeatVoidOrders(machine, apply)
+      const report = (broken: string | undefined): void => void (broken && onBroken(broken))
       machine.apply = (entry) => {
         const result = apply(entry)
-        const broken = this.#judge(`${cluster} ${entry.epoch}`, machine, entry, result)
-        if (broken) onBroken(broken)
+        report(this.#judge(`${cluster} ${entry.epoch}`, machine, entry, result) ?? whyUnheard() ?? whyRevived(entry))
         return result
       }
+      machine.restore = (snapshot) => restore(snapshot).then(() => report(whyUnheard()))
       return mount(name, machine)
     }
   }
@@ -66,21 +58,44 @@ export class GroupRules {
     if (former !== undefined) return former === check ? undefined : `has another entry ${index} than the others, or another result`
     this.#results.set(`${log} ${index}`, check)
     if (machine.records === undefined || command[0] === BYTES.noOrder) return undefined
-    const bytes = Buffer.from(command)
-    const sessionAt = 3 + bytes.readUInt16BE(1)
-    const from = bytes.toString('utf8', 3, sessionAt)
+    const { from, session } = senderOf(command)
     for (const record of machine.records()) this.records.set(record.workload, record)
     if (command[0] === BYTES.begin) return void this.#sessions.set(`${log} ${from}`, index)
-    const isVoid = Number(bytes.readBigUInt64BE(sessionAt)) < (this.#sessions.get(`${log} ${from}`) ?? 0)
+    const isVoid = session < (this.#sessions.get(`${log} ${from}`) ?? 0)
     return isVoid && result[0] === BYTES.done ? `carries out an order of an earlier session of ${from}` : undefined
   }
 }
 
-/** Whether an order may change the record as it has. */
-export function isAllowed({ answer: { record: next }, command: { epoch, from, what }, record }: Order): boolean {
-  if (what === 'create') return (record === undefined || record.ended !== undefined) && (next?.epoch ?? 0) > (record?.epoch ?? -1)
-  if (record === undefined || record.ended !== undefined || record.epoch !== epoch) return false
-  if (next?.epoch !== epoch + (what === 'succeed' || what === 'transfer' ? 1 : 0)) return false
-  if (what === 'succeed') return record.keepers?.includes(from) === true
-  return record.owner === from || (what === 'transfer' && record.givenBy === from && !record.active)
+function senderOf(command: Uint8Array): { readonly from: string; readonly session: number } {
+  const bytes = Buffer.from(command)
+  const sessionAt = 3 + bytes.readUInt16BE(1)
+  return { from: bytes.toString('utf8', 3, sessionAt), session: Number(bytes.readBigUInt64BE(sessionAt)) }
+}
+
+/** Watches each record from its first sight. The returned function names one that has changed unheard. */
+function watchAll(machine: Machine): () => string | undefined {
+  const heard = new Map<string, OwnershipRecord | undefined>()
+  return () => {
+    for (const record of machine.records?.() ?? []) {
+      const { workload } = record
+      const hear = (): unknown => heard.set(workload, machine.get?.(workload))
+      if (!heard.has(workload)) machine.watch?.(workload, (hear(), hear))
+      if (heard.get(workload) !== record && !isDeepStrictEqual(heard.get(workload), record))
+        return `tells no watcher that ${workload} has changed`
+    }
+    return undefined
+  }
+}
+
+/** When a node begins a session, its last order arrives once more, as one may that was delayed. That must have no effect. */
+function repeatVoidOrders(machine: Machine, apply: Machine['apply']): (entry: Entry) => string | undefined {
+  const last = new Map<string, Uint8Array>()
+  return (entry) => {
+    if (machine.records === undefined || entry.command[0] === BYTES.noOrder) return undefined
+    const { from } = senderOf(entry.command)
+    if (entry.command[0] !== BYTES.begin) return void last.set(from, Uint8Array.from(entry.command))
+    const command = last.get(from)
+    const isDone = command && senderOf(command).session < entry.index && apply({ ...entry, command })[0] === BYTES.done
+    return isDone ? `would carry out an order of an earlier session of ${from}` : undefined
+  }
 }

@@ -1,7 +1,7 @@
 // Packs every published package, installs the tarballs into an empty application with npm, offline, and uses them there as strangers do:
 // import, require, a TypeScript NodeNext program that is checked with its libraries, the commands, the examples. Then it does the same with
 // the package that npm makes of this repository when it is installed by its URL.
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { callRoom, checkClass, checkImportsOfManual, checkProjects, runExamples, typecheck, write } from './application-checks.mjs'
@@ -9,6 +9,8 @@ import { layOut } from './lay-out.mjs'
 import { packAll } from './pack.mjs'
 import { thirdPartyOverrides } from './third-party.mjs'
 import { capture, root } from './workspace.mjs'
+
+const CORE_BYTES_MAX = 85e6
 
 const work = mkdtempSync(join(tmpdir(), 'dwcp-pack-'))
 try {
@@ -129,5 +131,10 @@ function checkCoreAlone(packed, foreign, module) {
   const application = install('core-alone', { '@dwcp/core': core }, { ...foreign, ...siblings })
   const unwanted = ['@dwcp/program', 'esbuild', 'devalue'].filter((name) => existsSync(join(application, 'node_modules', name)))
   if (unwanted.length > 0) throw new Error(`@dwcp/core brings ${unwanted.join(', ')} along`)
+  const modules = join(application, 'node_modules')
+  // The types of Node are the application's own.
+  const files = readdirSync(modules, { recursive: true, encoding: 'utf8' }).filter((name) => !/^(@types|undici-types)/.test(name))
+  const bytes = files.map((name) => lstatSync(join(modules, name))).reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)
+  if (bytes > CORE_BYTES_MAX) throw new Error(`@dwcp/core takes ${bytes} bytes when it is installed, and may take ${CORE_BYTES_MAX}`)
   callRoom(application, 'call.mjs', `(await import('node:fs')).readFileSync(${JSON.stringify(module)})`)
 }

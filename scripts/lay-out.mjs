@@ -3,7 +3,7 @@
 // names: the root's package.json has them as optional dependencies, so npm links them beside the facade.
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { publishable, root, typedEntries } from './workspace.mjs'
+import { publishable, removeSourceMaps, root, typedEntries } from './workspace.mjs'
 
 const FACADE = '@dwcp/core'
 const PARTS = ['dist', 'build/Release/dwcp_native.node']
@@ -20,6 +20,7 @@ export function layOut() {
     writeFileSync(join(target, 'package.json'), JSON.stringify({ name, version, license, type, sideEffects, exports, main, types }))
     for (const part of PARTS.filter((path) => existsSync(join(one.directory, path))))
       cpSync(join(one.directory, part), join(target, part), { recursive: true })
+    removeSourceMaps(target)
     if (name !== FACADE) continue
     for (const { specifier } of typedEntries(one)) writeEntry(specifier)
     for (const file of ['globals.d.ts', 'globals.d.cts']) cpSync(join(one.directory, 'dist', file), join(folder, file))

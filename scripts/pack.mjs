@@ -3,7 +3,7 @@
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commitOf } from './build.mjs'
-import { capture, publishable, readJson, root } from './workspace.mjs'
+import { capture, publishable, readJson, removeSourceMaps, root } from './workspace.mjs'
 
 /** The condition by which the tests read a sibling from its source, which no tarball holds. */
 const SOURCE = '@dwcp/source'
@@ -27,6 +27,7 @@ export function packAll(destination, prebuilds) {
       rmSync(join(unpacked, 'package', 'prebuilds'), { recursive: true, force: true })
       cpSync(prebuilds, join(unpacked, 'package', 'prebuilds'), { recursive: true })
     }
+    removeSourceMaps(join(unpacked, 'package'))
     capture('tar', ['-czf', tarball, '-C', unpacked, 'package'])
     rmSync(unpacked, { recursive: true })
     return { name, directory, manifest, tarball }

@@ -1,6 +1,6 @@
 // Tells the repository's scripts where the repository is and which packages it holds, and runs its tools.
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { commandLine, withPath } from './command-line.mjs'
@@ -91,4 +91,13 @@ export function capture(command, parameters, options = {}) {
 function run(command, parameters, options) {
   const { file, words, shell } = commandLine(command, parameters, options.env ?? toolEnv)
   return spawnSync(file, words, { cwd: root, env: toolEnv, shell, ...options })
+}
+
+/** The maps serve the coverage, and would be almost a third of an install. Bundlers warn of a comment that names a missing one. */
+export function removeSourceMaps(folder) {
+  for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((one) => /\.c?js\.map$/.test(one))) {
+    const code = join(folder, name.slice(0, -'.map'.length))
+    rmSync(`${code}.map`)
+    writeFileSync(code, readFileSync(code, 'utf8').replaceAll(/^\/\/# sourceMappingURL=.*\.map$/gm, ''))
+  }
 }

@@ -1,5 +1,6 @@
 // Checks for the arguments of public functions, which JavaScript callers pass without a compiler. Each throws a TypeError for the wrong type
 // and a RangeError for a value out of range. None uses `instanceof`, which fails for values from another realm, as under Jest.
+import { setMaxListeners } from 'node:events'
 import { types } from 'node:util'
 
 /** Both ends are included. */
@@ -76,10 +77,14 @@ export function checkOneOf<const T>(name: string, value: unknown, allowed: reado
     throw new RangeError(`${name} must be one of ${allowed.join(', ')}, not ${describeValue(value)}`)
 }
 
-/** Accepts an AbortSignal, or none. */
+/**
+ * Accepts an AbortSignal, or none. An application may give one signal to any number of calls, so this lifts Node's limit of ten listeners,
+ * as `fetch` does.
+ */
 export function checkSignal(value: unknown, name = 'signal'): void {
   if (value === undefined || value === null) return
   if (typeof value !== 'object' || !('aborted' in value && 'addEventListener' in value)) throw wrongType(name, 'an AbortSignal', value)
+  if (value instanceof AbortSignal) setMaxListeners(0, value)
 }
 
 /** Any of the checks above, or one that is made of them. */

@@ -3,7 +3,7 @@ import { type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { asError, isSystemError, messageOf } from './error-text.js'
-import { renameOver, syncDirectory } from './system/files.js'
+import { renameOver, requireSyncableFiles, syncDirectory } from './system/files.js'
 
 /** Writes all bytes at `position`. A single write may take only some of them, for example on a disk that is almost full. */
 export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number | null = null): Promise<void> {
@@ -44,6 +44,7 @@ export async function replaceFile(
   write: (file: FileHandle) => Promise<void>,
   { mode }: ReplaceFileOptions = {},
 ): Promise<void> {
+  await requireSyncableFiles()
   const directory = dirname(path)
   // The temporary name does not contain the file's own, which may already have the maximum length.
   const temporary = join(directory, `.dwcp-${randomUUID()}.part`)

@@ -71,12 +71,13 @@ export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
 export { authorityFault, chainFault, credentialsOf, credentialWarnings } from './host/credential-warnings.js'
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
 export { OwnTime, patientClock, type Stopwatch } from './host/own-time.js'
+export { warnApplication, warnOfUnknown } from './host/unknown-options.js'
 export { invariant } from './invariant.js'
 export { isRecord } from './is-record.js'
 export { isZeros } from './is-zeros.js'
 export { parseJsonText } from './json-text.js'
 export { LatestQueue } from './latest-queue.js'
-export { Listeners, reportThrown } from './listeners.js'
+export { callListener, guarded, guardedLogger, Listeners, reportThrown } from './listeners.js'
 export { nearestWord, similarWord } from './nearest-word.js'
 export { Notifier } from './notifier.js'
 export { Owned } from './owned.js'
@@ -105,11 +106,12 @@ export {
   makeDirectory,
   RENAME_PAUSES_MS,
   renameOver,
+  requireSyncableFiles,
   syncDirectory,
 } from './system/files.js'
 export { connectPrivately, controlPath } from './system/private-socket.js'
 export { endProcessTree } from './system/process-tree.js'
-export { isMarkAlive, markProcess, processorMsOf } from './system/processes.js'
+export { isMarkAlive, markProcess, processOfMark, processorMsOf } from './system/processes.js'
 export { type System, shellCommands, system, systemOf, whyNotHere } from './system/system.js'
 export { untilAborted } from './until-aborted.js'
 export { type Repeating, untilAnswered } from './until-answered.js'

@@ -1,4 +1,5 @@
 import { type Logger, silentLogger } from '@dwcp/interface'
+import { completeLogger } from './complete-logger.js'
 import { disposable } from './disposable.js'
 import { asError } from './error-text.js'
 
@@ -8,7 +9,7 @@ export class Listeners<Arguments extends readonly unknown[]> {
   /** It is replaced and never changed, so that `emit` needs no copy. */
   #entries: readonly { readonly listener: (...values: Arguments) => void; isActive: boolean }[] = []
 
-  /** @param onError - Gets what a listener throws, and the other listeners are still called. Without it, `emit` throws. */
+  /** @param onError - Gets what a listener throws or rejects with, and the other listeners are still called. Without it, `emit` throws. */
   constructor(onError?: (error: unknown) => void) {
     this.#onError = onError
   }
@@ -30,12 +31,9 @@ export class Listeners<Arguments extends readonly unknown[]> {
 
   emit(...values: Arguments): void {
     for (const { listener, isActive } of this.#entries) {
-      try {
-        if (isActive) listener(...values)
-      } catch (error) {
-        if (this.#onError === undefined) throw error
-        this.#onError(error)
-      }
+      if (!isActive) continue
+      if (this.#onError === undefined) listener(...values)
+      else callListener(() => listener(...values), this.#onError)
     }
   }
 }
@@ -52,4 +50,34 @@ export function reportThrown(
   const { stack, message: reason } = asError(fields.error)
   if (logger.error === silentLogger.error) process.emitWarning(message, { type: 'DwcpWarning', detail: stack ?? reason })
   else logger.error(fields, message)
+}
+
+/** Calls a listener of the application. It may be async, and Node would end the process for a rejection that nobody handles. */
+export function callListener(call: () => unknown, onError: (error: unknown) => void): void {
+  try {
+    const result = call()
+    if (typeof result === 'object' && result !== null && 'then' in result) Promise.resolve(result).catch(onError)
+  } catch (error) {
+    onError(error)
+  }
+}
+
+/** Returns a listener that reports what the given one throws or rejects with, as {@link reportThrown} does. */
+export function guarded<Arguments extends readonly unknown[]>(
+  logger: Logger,
+  name: string,
+  listener: ((...values: Arguments) => unknown) | undefined,
+): (...values: Arguments) => void {
+  const report = (error: unknown): void => reportThrown(logger, { error }, `${name} has thrown`)
+  return (...values) => callListener(() => listener?.(...values), report)
+}
+
+/** Returns a logger with all levels, whose faults become warnings of the process. */
+export function guardedLogger(given: Logger | undefined): Logger {
+  const complete = completeLogger(given)
+  const logger = { ...silentLogger }
+  for (const level of ['debug', 'info', 'warn', 'error'] as const)
+    if (complete[level] !== silentLogger[level])
+      logger[level] = guarded(silentLogger, 'the logger', (...line: Parameters<Logger['info']>) => complete[level](...line))
+  return logger
 }

@@ -10,6 +10,7 @@ import {
   SharedAbort,
   sleepUntilAborted,
   unlessAborted,
+  warnOfUnknown,
   writeAddress,
 } from '@dwcp/base'
 import { bytesIn, type Control, type PoolSite } from '@dwcp/control'
@@ -59,6 +60,7 @@ export function startCloud(node: DwcpNode, control: Control, options: CloudOptio
   checkObject('node', node, 'run')
   checkObject('control', control, 'state')
   checkObject('options', options)
+  warnOfUnknown('startCloud', options, ['renting clock tickClock logger'], options.logger)
   const { clock = systemClock, renting, tickClock = clock } = options
   checkObject('clock', clock, 'nowMs', 'after')
   if (renting !== undefined) {

@@ -1,5 +1,15 @@
 import { setMaxListeners } from 'node:events'
-import { checkFunction, checkInteger, checkObject, checkString, codeOf, completeLogger, disposable, messageOf } from '@dwcp/base'
+import {
+  checkFunction,
+  checkInteger,
+  checkObject,
+  checkString,
+  codeOf,
+  completeLogger,
+  disposable,
+  messageOf,
+  warnOfUnknown,
+} from '@dwcp/base'
 import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
@@ -270,6 +280,7 @@ export function startControl(node: DwcpNode, options: ControlOptions = {}): Cont
   checkObject('node', node, 'run')
   checkObject('options', options)
   checkObject('the group of the node', node.group)
+  warnOfUnknown('startControl', options, ['kv recordsKept clock tickClock logger'], options.logger)
   if (options.kv !== undefined) checkObject('kv', options.kv, 'txn')
   if (options.clock !== undefined) checkObject('clock', options.clock, 'nowMs', 'monotonicMs', 'after')
   if (options.recordsKept !== undefined) checkInteger('recordsKept', options.recordsKept, { min: 200 })

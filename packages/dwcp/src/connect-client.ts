@@ -9,6 +9,7 @@ import {
   checkString,
   completeLogger,
   credentialsOf,
+  warnOfUnknown,
   withoutUndefined,
 } from '@dwcp/base'
 import {
@@ -108,6 +109,12 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
   checkOptions(options)
   const { clock = systemClock, maxOpenRequests, postQuantum, resendMs, tls } = options
   const logger = completeLogger(options.logger)
+  warnOfUnknown(
+    'connectClient',
+    options,
+    ['nodes id tls trust plaintext postQuantum clock logger resendMs maxOpenRequests clusters'],
+    logger,
+  )
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
   const linksTo = ({ nodes, tls: own, trust, plaintext }: ConnectClientOptions): ClusterLinks => {
     const security = withoutUndefined({ tls: own, trust, plaintext, postQuantum })

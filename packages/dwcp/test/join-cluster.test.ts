@@ -6,7 +6,7 @@ import { connect as connectTls, createServer, type TLSSocket } from 'node:tls'
 import { connect, listen, requestEnrollment, type Server } from '@dwcp/amst'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { enroll, foundCluster, joinCluster, openIdentity, openTrustStore, revokeMember, rotateAuthority } from '../src/index.ts'
+import { enroll, foundCluster, joinCluster, openIdentity, openTrustStore, revokeMember, rotateAuthority, startNode } from '../src/index.ts'
 
 interface Operator {
   readonly home: string
@@ -200,3 +200,19 @@ test('who is in the path and forwards is found out, with a certificate of its ow
 })
 
 const halfOf = (token: string): Buffer => Buffer.from(token.slice('dwcp-join-1.'.length), 'base64url').subarray(32)
+
+test('an embedded node that holds the authority names the option by which it admits others', async () => {
+  const root = await place()
+  const membership = join(root, 'identity')
+  await foundCluster(membership, { cluster: 'lab', nodeId: 'a' })
+  using tls = await openIdentity(membership)
+  using trust = await openTrustStore(membership)
+  const { token } = await trust.invite()
+  const joinAt = async (given: { enroll?: (request: string, binding: Uint8Array) => Promise<string> }): Promise<unknown> => {
+    await using node = await startNode({ id: 'a', dataDirectory: join(root, 'a'), tls, trust, membership, listen: given })
+    return await joinCluster(join(root, 'b'), token, node.address, { nodeId: 'b' })
+  }
+  await expect(joinAt({})).rejects.toThrow('one of startNode needs listen.enroll')
+  const admit = async (request: string, binding: Uint8Array): Promise<string> => (await enroll(membership, request, { binding })).bundle
+  expect(await joinAt({ enroll: admit })).toMatchObject({ nodeId: 'b' })
+})

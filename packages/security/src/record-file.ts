@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { closeSync, constants, fstatSync, lstatSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
 import { chmod, readdir, rmdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { checkObject, checkString, isSystemError, makeDirectory, system } from '@dwcp/base'
 import { type Clock, isDwcpError, systemClock } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
@@ -126,7 +126,8 @@ export function openRecordDirectory(directory: string, options: RecordOptions): 
   checkObject('options', options)
   if (options.clock !== undefined) checkObject('clock', options.clock, 'nowMs')
   checkDirectory(directory)
-  return { directory, disk: options.disk ?? nodeDisk, staged: options.staged }
+  // The application may change its directory while this one is open.
+  return { directory: resolve(directory), disk: options.disk ?? nodeDisk, staged: options.staged }
 }
 
 /**
@@ -176,7 +177,7 @@ async function waitForLock(directory: string, clock: Clock): Promise<AsyncDispos
       if (!isDwcpError(error, 'ERR_SECURITY_LOCKED')) throw error
       if (clock.monotonicMs() > endMs) throw securityError('ERR_SECURITY_LOCKED', error.message, { retryable: true, cause: error })
     }
-    await new Promise((resolve) => setTimeout(resolve, LOCK_PAUSE_MS))
+    await new Promise((done) => setTimeout(done, LOCK_PAUSE_MS))
   }
 }
 

@@ -1,4 +1,4 @@
-import { checkFields, checkFunction, checkInteger, reportThrown } from '@dwcp/base'
+import { callListener, checkFields, checkFunction, checkInteger, reportThrown } from '@dwcp/base'
 import { type Clock, isDwcpError, silentLogger } from '@dwcp/interface'
 import { checkOptions } from './check-arguments.js'
 import type { Engine } from './engine.js'
@@ -80,11 +80,10 @@ export class Lease implements AsyncDisposable {
     const holdsMs = Math.max(this.ttlMs * HOLD_RATIO - agoMs, 0)
     this.#deadline = this.#clock.after(holdsMs, () => this.#lose('was not renewed in time'))
     this.#renewIn(Math.max(this.ttlMs / RENEWALS - agoMs, 0))
-    try {
-      this.#onRenewed?.(holdsMs)
-    } catch (error) {
-      reportThrown(silentLogger, { error }, `onRenewed of lease ${this.id} has thrown`)
-    }
+    callListener(
+      () => this.#onRenewed?.(holdsMs),
+      (error) => reportThrown(silentLogger, { error }, `onRenewed of lease ${this.id} has thrown`),
+    )
   }
 
   #renewIn(delayMs: number): void {

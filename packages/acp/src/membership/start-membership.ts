@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import {
+  callListener,
   checkBytes,
   checkFunction,
   checkObject,
@@ -278,11 +279,7 @@ class SwimMembership implements Membership {
 
   /** Gossip must go on if a listener throws: the fleet would take this node for dead otherwise. */
   #guarded(call: () => void): void {
-    try {
-      call()
-    } catch (error) {
-      this.#reportThrown(error)
-    }
+    callListener(call, (error) => this.#reportThrown(error))
   }
 
   #reportThrown(error: unknown): void {

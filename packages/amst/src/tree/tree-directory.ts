@@ -1,5 +1,5 @@
 import { realpath } from 'node:fs/promises'
-import { checkFunction, checkObject, Deferred, onAbort, reportThrown } from '@dwcp/base'
+import { callListener, checkFunction, checkObject, Deferred, onAbort, reportThrown } from '@dwcp/base'
 import { isDwcpError, silentLogger } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { checkOptions, checkPaths } from '../check-options.js'
@@ -102,11 +102,10 @@ class ServedDirectory implements TreeDirectory {
     const tell = (direction: ServedTree['direction'], path: string, report: Promise<TreeReport>): void => {
       // The application may ignore the report, and an unhandled rejection would end the process.
       report.catch(() => undefined)
-      try {
-        onTree({ direction, path, report })
-      } catch (error) {
-        reportThrown(silentLogger, { error }, 'onTree has thrown')
-      }
+      callListener(
+        () => onTree({ direction, path, report }),
+        (error) => reportThrown(silentLogger, { error }, 'onTree has thrown'),
+      )
     }
     using _getting = session.handle(GET, async (payload) => {
       if (outgoing) throw oneAtATime()

@@ -1,4 +1,14 @@
-import { checkBytes, checkNumber, checkObject, LinkedAbort, reportThrown, SharedAbort, unlessAborted, wrongType } from '@dwcp/base'
+import {
+  callListener,
+  checkBytes,
+  checkNumber,
+  checkObject,
+  LinkedAbort,
+  reportThrown,
+  SharedAbort,
+  unlessAborted,
+  wrongType,
+} from '@dwcp/base'
 import { type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { Documents } from '../documents/documents.js'
 import { stateError } from '../errors.js'
@@ -33,13 +43,11 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
   const { self } = transport
   const guarded =
     <Arguments extends unknown[]>(name: string, callback: ((...values: Arguments) => void) | undefined) =>
-    (...values: Arguments): void => {
-      try {
-        callback?.(...values)
-      } catch (error) {
-        reportThrown(logger, { fleet, error }, `${name} has thrown`)
-      }
-    }
+    (...values: Arguments): void =>
+      callListener(
+        () => callback?.(...values),
+        (error) => reportThrown(logger, { fleet, error }, `${name} has thrown`),
+      )
   const onExcluded = guarded('onExcluded', options.onExcluded)
   const onSuspicion = guarded('onSuspicion', options.onSuspicion)
   const ahead = new Set<NodeId>()

@@ -1,4 +1,5 @@
 import {
+  callListener,
   checkFunction,
   checkObject,
   checkSignal,
@@ -56,12 +57,11 @@ export class Store {
       this.#listeners.set(name, listeners)
       const listening = listeners.add((key, author, changedOwner) => {
         if ((owner === undefined) !== (changedOwner === undefined)) return
-        try {
-          deliver(describe(key, changedOwner ?? author), `${changedOwner}\0${key}`)
-        } catch (error) {
-          // The caller is applying a batch or an entry of the log, which the application's mistake must not interrupt.
-          reportThrown(this.options.logger, { key, error }, 'a listener for changes of the state has thrown')
-        }
+        // The caller is applying a batch or an entry of the log, which the application's mistake must not interrupt.
+        callListener(
+          () => deliver(describe(key, changedOwner ?? author), `${changedOwner}\0${key}`),
+          (error) => reportThrown(this.options.logger, { key, error }, 'a listener for changes of the state has thrown'),
+        )
       })
       return disposable(() => {
         listening[Symbol.dispose]()

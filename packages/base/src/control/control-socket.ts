@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import { createServer, type Socket } from 'node:net'
+import { resolve } from 'node:path'
 import { controlPath, listenPrivately } from '../system/private-socket.js'
 import { type ControlHandlers, type ServeOptions, serveControl } from './serve-control.js'
 
@@ -29,6 +30,7 @@ export async function openControlSocket(
     socket.on('close', () => callers.delete(socket))
   })
   server.maxConnections = options.maxCallers ?? 16
+  const path = resolve(controlPath(directory))
   await listenPrivately(server, directory, (socket) => {
     const finished = serveControl({ input: socket, output: socket }, handlers, options).finally(() => {
       serving.delete(finished)
@@ -41,7 +43,7 @@ export async function openControlSocket(
       const closed = once(server, 'close')
       server.close()
       for (const socket of callers) socket.destroy()
-      await Promise.all([closed, ...serving, rm(controlPath(directory), { force: true })])
+      await Promise.all([closed, ...serving, rm(path, { force: true })])
     },
   }
 }

@@ -1,7 +1,8 @@
 import { mkdir, open, rename, symlink, writeFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { isSystemError } from '../error-text.js'
+import { DwcpError } from '@dwcp/interface'
+import { codeOf, isSystemError } from '../error-text.js'
 import { system } from './system.js'
 
 /** The pauses between the attempts of a rename, about 1.3 s in all. Virus scanners and indexers hold a new file for less. */
@@ -61,4 +62,20 @@ export const linkDirectory = (target: string, path: string): Promise<void> => sy
 /** Makes `path` a command that runs a script of Node. On Windows that is a batch file, since scripts are not executable there. */
 export function linkCommand(script: string, path: string): Promise<void> {
   return system().hasModes ? symlink(script, path) : writeFile(`${path}.cmd`, `@node "${script.replaceAll('%', '%%')}" %*\r\n`)
+}
+
+/** Yarn's Plug'n'Play puts its own file handles in the place of Node's, and those cannot sync. @throws `ERR_CORE_UNSUPPORTED` */
+export async function requireSyncableFiles(): Promise<void> {
+  if (process.versions['pnp'] === undefined) return
+  const file = await open(process.execPath)
+  try {
+    await file.datasync()
+  } catch (cause) {
+    // An error of the system shows that the call has reached it.
+    if (codeOf(cause) !== 'ERR_UNKNOWN') return
+    const message = `files cannot be synced under Yarn's Plug'n'Play: put "nodeLinker: node-modules" into .yarnrc.yml, and install again`
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { cause })
+  } finally {
+    await file.close()
+  }
 }

@@ -1,10 +1,14 @@
 // Tells whether the process that has written a mark still lives. A pid alone does not: it is used again, above all after a boot.
+
 import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { readlinkSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
+import { basename } from 'node:path'
 import { promisify } from 'node:util'
+import { isMainThread } from 'node:worker_threads'
 import { isSystemError } from '../error-text.js'
 import { pipePath, system } from './system.js'
 
@@ -23,11 +27,12 @@ let ownStart: Promise<string | undefined> | undefined
 
 /**
  * On Linux the text has the boot's id and the start time in ticks. On macOS it has the date of the start, which also tells the boot. Windows
- * gives neither, so there it names a pipe that lasts as long as the process.
+ * gives neither, so there it names a pipe that lasts as long as the process. In a worker, the mark ends with that thread: Linux lists a
+ * thread in /proc as it does a process, so its id takes the place of the pid.
  */
 export async function markProcess(): Promise<ProcessMark> {
   const { isLinux, socketPathBytesMax } = system()
-  const { pid } = process
+  const pid = isLinux && !isMainThread ? Number(basename(readlinkSync('/proc/thread-self'))) : process.pid
   if (socketPathBytesMax !== undefined) {
     const start = isLinux ? await startInProc(pid) : await (ownStart ??= startByPs(pid))
     return { text: start === undefined ? `${pid}` : `${pid} ${start}`, [Symbol.dispose]: () => undefined }
@@ -50,6 +55,13 @@ export async function isMarkAlive(text: string): Promise<boolean> {
   if (start === '') return true
   if (socketPathBytesMax === undefined) return /^[\da-f]{32}$/.test(start) && hasPipe(start)
   return ((await startByPs(pid)) ?? start) === start
+}
+
+/** The pid of the process that has written a mark, also if one of its threads has. */
+export async function processOfMark(text: string): Promise<number> {
+  const id = Number(text.split(' ')[0])
+  const status = system().isLinux ? await readFile(`/proc/${id}/status`, 'utf8').catch(() => '') : ''
+  return Number(/^Tgid:\s*(\d+)$/m.exec(status)?.[1] ?? id)
 }
 
 /** Whether any process has this pid. */

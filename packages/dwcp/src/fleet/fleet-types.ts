@@ -196,7 +196,10 @@ export interface NodeFleet {
   workloads(): readonly FleetWorkload[]
   /** What the nodes that are listed as gone had when they were last heard. */
   workloadsOfGone?(): readonly Pick<FleetWorkload, 'id' | 'node'>[]
-  /** The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. */
+  /**
+   * The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. One that
+   * starts, stops or moves can also be in `workloads` for a moment, which then tells more.
+   */
   off(): readonly OffWorkloadStatus[]
   /** Which nodes have snapshots of which machines. Those nodes may be gone. One of 3.3.0 does not tell. */
   snapshotHolders?(): readonly { readonly workload: WorkloadId; readonly node: NodeId }[]

@@ -32,12 +32,12 @@ test.each<[string, Link, string, number | undefined]>([
       isNear: () => true,
       fewStreamsReach: () => true,
       mode: () => mode,
+      isForced: () => isForced === true,
       isInMemory: () => isInMemory,
       estimatedBytesPerSecond: () => probed,
     },
     advisor: { forecast: () => ({ shareBytesPerSecond: { p50: forecast } }) } as unknown as RateAdvisor,
     clock: { monotonicMs: () => 0 },
-    forced: isForced ? mode : undefined,
     keepableBytes: 4 * GIB,
   })
   expect([encoding.profile('b', imageBytes), encoding.shareBytesPerSecond('b')]).toEqual([profile, bytesPerSecond])
@@ -53,12 +53,12 @@ test.each<[string, number, boolean, boolean]>([
       isNear: () => isNear,
       fewStreamsReach: () => true,
       mode: () => 'internet',
+      isForced: () => false,
       isInMemory: () => false,
       estimatedBytesPerSecond: () => probed,
     },
     advisor: { forecast: () => ({ shareBytesPerSecond: { p50: 0 } }) } as unknown as RateAdvisor,
     clock: { monotonicMs: () => 0 },
-    forced: undefined,
     keepableBytes: 4 * GIB,
   })
   expect(outrunsDeltas('b')).toBe(isPiped)
@@ -76,12 +76,12 @@ test.each<[string, number, boolean, boolean]>([
       isNear: () => false,
       fewStreamsReach: () => isReached,
       mode: () => 'internet',
+      isForced: () => false,
       isInMemory: () => false,
       estimatedBytesPerSecond: () => probed,
     },
     advisor: { forecast: () => ({ shareBytesPerSecond: { p50: 0 } }) } as unknown as RateAdvisor,
     clock: { monotonicMs: () => 0 },
-    forced: undefined,
     keepableBytes: 4 * GIB,
   })
   expect([outrunsDeltas('b', false, true), outrunsDeltas('b')]).toEqual([isPiped, false])

@@ -1,14 +1,12 @@
 import type { CodecOptions, EncodingProfile } from '@dwcp/hde'
-import type { Clock, LinkId, NetworkMode, RateAdvisor } from '@dwcp/interface'
+import type { Clock, LinkId, RateAdvisor } from '@dwcp/interface'
 import { setBounded } from './bounded-map.js'
 import { FASTER_THAN_PACKING_BYTES_PER_SECOND, LAN_BYTES_PER_SECOND, type Links } from './link-monitor.js'
 
 interface LinkEncodingParts {
-  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'fewStreamsReach' | 'isInMemory' | 'isNear' | 'mode'>
+  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'fewStreamsReach' | 'isForced' | 'isInMemory' | 'isNear' | 'mode'>
   readonly advisor: Pick<RateAdvisor, 'forecast'>
   readonly clock: Pick<Clock, 'monotonicMs'>
-  /** The class that the configuration gives to all links. It then also decides whether a baseline is kept. */
-  readonly forced: NetworkMode | undefined
   /** The size of the largest baseline that the node can keep. */
   readonly keepableBytes: number
 }
@@ -30,7 +28,7 @@ const FORECAST_REUSE_MS = 100
 
 /** Tells a codec the rate of each link, and by that rate whether a transfer keeps a baseline. The class counts only without a rate. */
 export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
-  const { advisor, clock, forced, keepableBytes, links } = parts
+  const { advisor, clock, keepableBytes, links } = parts
   const forecasts = new Map<LinkId, { readonly atMs: number; readonly bytesPerSecond: number }>()
   const forecastOf = (link: LinkId): number => {
     const atMs = clock.monotonicMs()
@@ -52,7 +50,8 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
     profile(link, imageBytes): EncodingProfile {
       const mode = links.mode(link ?? '')
       const rate = rateOf(link)
-      if (forced !== undefined || rate === 0) return mode
+      // A class that was chosen also decides whether a baseline is kept.
+      if (links.isForced(link ?? '') || rate === 0) return mode
       if (rate >= FASTER_THAN_PACKING_BYTES_PER_SECOND) return 'datacenter'
       // On a LAN an image pays only as a baseline. On slower links it also shortens the rounds of its own transfer.
       if (rate >= LAN_BYTES_PER_SECOND && imageBytes > keepableBytes) return 'datacenter'
@@ -60,7 +59,7 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
     },
     outrunsDeltas(link, wasFast = false, hasReplica = false) {
       const rate = rateOf(link)
-      if (forced !== undefined || (rate === 0 && !wasFast)) return links.mode(link) === 'datacenter'
+      if (links.isForced(link) || (rate === 0 && !wasFast)) return links.mode(link) === 'datacenter'
       if (hasReplica && rate >= REPLICA_PIPE_BYTES_PER_SECOND && links.fewStreamsReach(link, rate)) return true
       return (wasFast || rate >= PIPE_BYTES_PER_SECOND) && links.isNear(link)
     },

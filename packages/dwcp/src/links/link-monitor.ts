@@ -11,7 +11,7 @@ export interface LinkStatus {
   readonly peer: NodeId
   readonly up: boolean
   readonly mode: NetworkMode
-  /** Whether the class comes from the configuration and not from a measurement. */
+  /** Whether the class comes from `mode` or `setLinkMode`, and not from a measurement. */
   readonly forced: boolean
   /** Smoothed over the last 10 samples; undefined while unmeasured. */
   readonly rttMs?: number
@@ -40,6 +40,10 @@ interface Estimate {
 export interface Links extends Disposable {
   observe(sample: LinkSample): void
   mode(peer: NodeId): NetworkMode
+  /** Whether the class of a link was chosen, and not measured. */
+  isForced(peer: NodeId): boolean
+  /** Chooses the class of one link, in place of that for all. */
+  setMode(peer: NodeId, mode: NetworkMode | 'auto'): void
   /** The class of a link that is up or has been measured. A link that never existed has none. */
   knownMode(peer: NodeId): NetworkMode | undefined
   /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
@@ -108,7 +112,10 @@ export function createLinks(parts: {
   readonly logger: Logger
   readonly onChange: (peer: NodeId) => void
 }): Links {
-  const { forced, isV1, clock, logger, onChange } = parts
+  const { isV1, clock, logger, onChange } = parts
+  const chosen = new Map<NodeId, NetworkMode | undefined>()
+  const forcedOf = (peer: NodeId): NetworkMode | undefined => (chosen.has(peer) ? chosen.get(peer) : parts.forced)
+  const isForced = (peer: NodeId): boolean => forcedOf(peer) !== undefined
   const classifiers = new Map<NodeId, LinkClassifier>()
   const up = new Set<NodeId>()
   const used = new Map<NodeId, LinkPurpose>()
@@ -133,10 +140,11 @@ export function createLinks(parts: {
     isUncertain(peer) && (used.get(peer) !== 'state' || (estimates.get(peer)?.mayBeFast !== false && !isInMemory(peer) && !isFar(peer)))
   const isInMemory = (peer: NodeId): boolean => watched?.carrier(peer) === 'shared-memory'
   // A slow probe through shared memory shows a busy host, and no slow link.
-  const mode = (peer: NodeId): NetworkMode => forced ?? (isInMemory(peer) ? 'datacenter' : (classifiers.get(peer)?.mode ?? 'hybrid'))
+  const mode = (peer: NodeId): NetworkMode =>
+    forcedOf(peer) ?? (isInMemory(peer) ? 'datacenter' : (classifiers.get(peer)?.mode ?? 'hybrid'))
   const transportMode = (peer: NodeId): NetworkMode => {
     if (isV1()) return 'datacenter'
-    if (forced !== undefined || mode(peer) !== 'internet') return mode(peer)
+    if (isForced(peer) || mode(peer) !== 'internet') return mode(peer)
     return (estimates.get(peer)?.bytesPerSecond ?? 0) >= LAN_BYTES_PER_SECOND && !isFar(peer) ? 'hybrid' : 'internet'
   }
   const applyMode = (peer: NodeId): void => {
@@ -195,7 +203,7 @@ export function createLinks(parts: {
 
   /** Sends probes until the class of the link is certain, or until there is other traffic, which will tell the class in time. */
   const measure = async (transport: AmstTransport, peer: NodeId, isAwaited = false): Promise<void> => {
-    if (forced !== undefined || probing.has(peer)) return
+    if (isForced(peer) || probing.has(peer)) return
     probing.add(peer)
     try {
       let lengthBytes = PROBE_FIRST_BYTES
@@ -238,7 +246,7 @@ export function createLinks(parts: {
   }
 
   const classified = async (peer: NodeId, withinMs: number): Promise<void> => {
-    if (forced !== undefined || isInMemory(peer) || !needsProbe(peer)) return
+    if (isForced(peer) || isInMemory(peer) || !needsProbe(peer)) return
     // Other traffic may have stopped the last probes early.
     if (watched !== undefined) void measure(watched, peer, !isFar(peer))
     await certainty.until(() => !needsProbe(peer), clock, withinMs)
@@ -249,6 +257,12 @@ export function createLinks(parts: {
       observe(sample, sample.limitedBy === 'network' ? { bytesPerSecond: sample.deliveredBytesPerSecond, mayBeFast: false } : undefined),
     estimatedBytesPerSecond: (peer) => estimates.get(peer)?.bytesPerSecond,
     mode,
+    isForced,
+    setMode(peer, given) {
+      chosen.set(peer, given === 'auto' ? undefined : given)
+      if (watched !== undefined && used.has(peer) && up.has(peer)) startMeasuring(watched, peer)
+      onChange(peer)
+    },
     knownMode: (peer) =>
       up.has(peer) || watched?.carrier(peer) !== undefined || (classifiers.get(peer)?.averages.samples ?? 0) > 0 ? mode(peer) : undefined,
     isInMemory,
@@ -294,7 +308,7 @@ export function createLinks(parts: {
             peer,
             up: up.has(peer),
             mode: mode(peer),
-            forced: forced !== undefined,
+            forced: isForced(peer),
             samples,
             ...withoutUndefined({ rttMs, bytesPerSecond, security: stats?.security, streams: stats?.streams.length }),
             ...withoutUndefined({ carrier: stats?.carrier, carrierProblems: stats?.carrierProblems, keyExchange: stats?.keyExchange }),

@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
+import { callListener, Deferred, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
 import type { IncomingObject, NodeId, Principal } from '@dwcp/interface'
 import { hasAuthority, installBundle } from '@dwcp/security'
 import type { CertificateIssuer } from './certificate-issuer.js'
@@ -89,11 +89,10 @@ export class CertificateRenewal {
         // The first failure is not reported: the peer with the authority may be about to connect.
         if (failures > 1 && overdue !== serial) {
           overdue = serial
-          try {
-            this.#parts.onOverdue(notAfterMs)
-          } catch (thrown) {
-            reportThrown(logger, { error: thrown }, 'onOverdue has thrown')
-          }
+          callListener(
+            () => this.#parts.onOverdue(notAfterMs),
+            (thrown) => reportThrown(logger, { error: thrown }, 'onOverdue has thrown'),
+          )
         }
         const leftMs = this.#isOutOfDate() ? 0 : notAfterMs - clock.nowMs()
         waitMs = Math.min(RETRY_MS * 2 ** (failures - 1), RETRY_MAX_MS, Math.max(LOOK_MS, leftMs / 4))

@@ -1,5 +1,5 @@
 import { requestEnrollment } from '@dwcp/amst/sessions'
-import { withoutUndefined, writeAddress } from '@dwcp/base'
+import { warnOfUnknown, withoutUndefined, writeAddress } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, isDwcpError, type NodeId, systemClock } from '@dwcp/interface'
 import {
   discardIdentity,
@@ -32,7 +32,8 @@ export interface Joined extends Installation {
 
 /** What a listener's refusal means to the one who joins. Only its code travels, since the caller is not authenticated. */
 const CAUSES: Readonly<Record<string, string>> = {
-  ERR_AMST_TLS: 'it admits nobody: join at a node that holds the authority; a server, or a node of an older version, needs --invite',
+  ERR_AMST_TLS:
+    'it admits nobody: join at a node that holds the authority; one of startNode needs listen.enroll, and a server, or a node of an older version, needs --invite',
   ERR_SECURITY_MISSING: 'it does not hold the authority: make the token on a host that does, and join there',
   ERR_SECURITY_TOKEN: 'the token has expired, is for another name, or was made on another host: join where it was made, or get a new one',
   ERR_SECURITY_TOKEN_USED: 'another node has used the token: make a new one with dwcp trust invite. If that node is not yours, revoke it',
@@ -49,12 +50,9 @@ const CAUSES: Readonly<Record<string, string>> = {
  * `requestEnrollment` and {@link installBundle} throw: `ERR_AMST_REJECTED` if the token is not accepted.
  * @public
  */
-export async function joinCluster(
-  directory: string,
-  token: string,
-  address: Address | string,
-  { nodeId, postQuantum, signal, clock = systemClock }: JoinOptions = {},
-): Promise<Joined> {
+export async function joinCluster(directory: string, token: string, address: Address | string, options: JoinOptions = {}): Promise<Joined> {
+  const { nodeId, postQuantum, signal, clock = systemClock } = options
+  warnOfUnknown('joinCluster', options, ['nodeId postQuantum signal clock'])
   const isNew = !hasIdentity(directory)
   using identity = await openIdentity(directory, { clock, ...(nodeId === undefined ? {} : { nodeId }) })
   const where = typeof address === 'string' ? address : writeAddress(address)

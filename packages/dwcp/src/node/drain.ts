@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { callListener, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
@@ -223,10 +223,9 @@ export class Drain {
   }
 
   #notify(): void {
-    try {
-      this.#options.onProgress?.({ ...this.#report(), total: this.#seen.size, moving: [...this.#moving.values()] })
-    } catch (error) {
-      reportThrown(this.#parts.logger, { error }, 'a progress callback threw')
-    }
+    callListener(
+      () => this.#options.onProgress?.({ ...this.#report(), total: this.#seen.size, moving: [...this.#moving.values()] }),
+      (error) => reportThrown(this.#parts.logger, { error }, 'a progress callback threw'),
+    )
   }
 }

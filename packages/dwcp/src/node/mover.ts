@@ -195,7 +195,7 @@ export class Mover {
             progress.set(workload, now)
             // Each record is signed, stored and sent, so the bytes of a phase are published only in the publisher's own time.
             if (isNew) publisher.publishSoon()
-            options.onProgress?.(now)
+            return options.onProgress?.(now)
           },
         })
         .catch((error: unknown) => {

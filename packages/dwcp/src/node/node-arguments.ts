@@ -1,5 +1,7 @@
-// The checks of what callers give to a node. An option that is `null` counts as left out, and unknown options are ignored, as they always
-// were. Each part checks what only it can judge, such as the form of an address.
+// The checks of what callers give to a node. An option that is `null` counts as left out, and unknown options only get a warning.
+// Each part checks what only it can judge, such as the form of an address.
+
+import { resolve } from 'node:path'
 import {
   type Check,
   checkArray,
@@ -9,15 +11,18 @@ import {
   checkObject,
   checkSignal,
   checkString,
+  guardedLogger,
   integerIn,
   numberIn,
   oneOf,
+  warnOfUnknown,
   withMethods,
 } from '@dwcp/base'
 import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
 import { resolveLimits } from '@dwcp/migration/host'
 import type { RunOptions } from '../scheduling/run-options.js'
 import type { DrainOptions } from './drain-types.js'
+import { NODE_OPTION_NAMES } from './known-options.js'
 import type { DwcpNode, NodeOptions } from './node-options.js'
 
 const amount = numberIn({ min: 0, max: Number.POSITIVE_INFINITY })
@@ -72,6 +77,8 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   onDiskFull: checkFunction,
 }
 
+const PATHS = ['dataDirectory', 'flags', 'membership', 'machines'] as const
+
 const RUN_OPTIONS: { readonly [Name in keyof RunOptions]?: Check } = {
   id: checkName,
   seed: integerIn({ min: 0 }),
@@ -90,11 +97,19 @@ export function checkNodeOptions(options: NodeOptions): void {
   resolveLimits(options.limits ?? {})
 }
 
-/** Leaves out a `tls` or `trust` that is turned off, since the parts of a node only ask whether it is undefined. */
-export function withoutOff(options: NodeOptions): NodeOptions {
-  const { tls, trust, ...others } = options
-  if ([tls, trust].every((given) => given === undefined || Boolean(given))) return options
-  return { ...others, ...(tls && { tls }), ...(trust && { trust }) }
+/**
+ * The options as the parts of a node take them. Paths are resolved, since the application may change its directory later. A `tls` or
+ * `trust` that is turned off is left out, since the parts only ask whether it is undefined.
+ */
+export function settledOptions(given: NodeOptions): NodeOptions {
+  // The options may be getters of a class, which a spread would lose.
+  const inherited = NODE_OPTION_NAMES.filter((name) => name in given).map((name): [string, unknown] => [name, Reflect.get(given, name)])
+  const { tls, trust, ...others }: NodeOptions = Object.assign({ ...given }, Object.fromEntries(inherited))
+  const paths = PATHS.flatMap((name): [string, string][] => {
+    const path = given[name]
+    return typeof path === 'string' && path !== '' ? [[name, resolve(path)]] : []
+  })
+  return { ...others, ...Object.fromEntries(paths), ...(tls && { tls }), ...(trust && { trust }), logger: guardedLogger(given.logger) }
 }
 
 export function checkRunOptions(options: RunOptions): void {
@@ -116,11 +131,17 @@ export function checkForecast(...[peer, options]: Parameters<DwcpNode['forecast'
   checkEach(options, { class: oneOf(TRAFFIC_CLASSES), horizonMs: amount })
 }
 
+export function checkLinkMode(...[peer, mode]: Parameters<DwcpNode['setLinkMode']>): void {
+  checkName('peer', peer)
+  NODE_OPTIONS.mode?.('mode', mode)
+}
+
 export const checkTarget = (to: NodeId | Address): void => (typeof to === 'string' ? checkName('to', to) : address('to', to))
 
 export function checkListening(options: { readonly signal?: AbortSignal } = {}): { readonly signal?: AbortSignal } {
   checkObject('options', options)
   checkSignal(options.signal)
+  warnOfUnknown('changes', options, ['signal'])
   return options
 }
 

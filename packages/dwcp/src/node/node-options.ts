@@ -45,6 +45,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   /** The directory for the journal, durable workloads and baselines. Each node needs its own. It is created if it is missing. */
   readonly dataDirectory: string
   /**
+   * Where the node listens. It admits nodes that join with a token only through `enroll`, as in
+   * `async (request, binding) => (await enroll(directory, request, { binding })).bundle`.
    * @defaultValue 127.0.0.1, or 0.0.0.0 if `join` or `advertise` names another host; any free port: the one that it had last, where that
    * is free
    */
@@ -249,6 +251,11 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   doors(): readonly PublishedPortStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */
   links(peer?: NodeId): readonly LinkStatus[]
+  /**
+   * Gives the link to a peer a class in place of the node's `mode`, until the node closes. With `auto` it is measured. This holds for what
+   * this node sends, and `links` shows it.
+   */
+  setLinkMode(peer: NodeId, mode: NetworkMode | 'auto'): void
   /** Forecasts the link to a peer, and the share of it that one class of traffic will get. */
   forecast(peer: NodeId, options: { readonly horizonMs: number; readonly class?: TrafficClass }): LinkForecast
   flags(): FlagsStatus

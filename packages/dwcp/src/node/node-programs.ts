@@ -8,12 +8,14 @@ import {
   checkObject,
   checkSignal,
   checkString,
+  guarded,
   integerIn,
   isRecord,
   numberIn,
   oneOf,
+  warnOfUnknown,
 } from '@dwcp/base'
-import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
+import { type Clock, DwcpError, type Logger, silentLogger } from '@dwcp/interface'
 import { decodeLogLine } from '@dwcp/program/wire'
 import { HeldImages } from '../kinds/held-images.js'
 import type { MachineHooks } from '../kinds/machines/driver.js'
@@ -158,7 +160,9 @@ export function envAndLogs(operations: NodeOperations, { env, logs, secrets: sto
         { follow: checkBoolean, object: checkString, level: oneOf(LOG_LEVELS), onWarning: checkFunction, ...numbers },
       )
       checkSignal(options.signal)
-      for await (const lines of readLogs(logs, workload, options)) yield* lines
+      warnOfUnknown('logs', options, ['follow object level sinceMs limit onWarning signal'])
+      const onWarning = guarded(silentLogger, 'onWarning', options.onWarning)
+      for await (const lines of readLogs(logs, workload, { ...options, onWarning })) yield* lines
     },
   }
 }

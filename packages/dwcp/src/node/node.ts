@@ -1,6 +1,6 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
-import { checkBoolean, checkBytes, checkInteger, checkString } from '@dwcp/base'
+import { checkBoolean, checkBytes, checkInteger, checkString, warnOfUnknown } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
@@ -21,7 +21,16 @@ import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
 import type { DrainReport } from './drain-types.js'
 import { fleetOrders } from './fleet-orders.js'
-import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget, refuseDryRun } from './node-arguments.js'
+import { warnOfRunOptions } from './known-options.js'
+import {
+  checkDrainOptions,
+  checkForecast,
+  checkLinkMode,
+  checkListening,
+  checkRunOptions,
+  checkTarget,
+  refuseDryRun,
+} from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
 import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
@@ -43,7 +52,7 @@ interface NodeParts {
 
 /** Puts the public face on the parts of a node. */
 export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
-  const { changes, closing, flags, group, kinds, network, room } = context
+  const { changes, closing, flags, group, kinds, logger, network, room } = context
   const { id } = context.options
   const { close, operations, state } = parts
   const { mover, publisher, starter, statuses, view } = parts.fleet
@@ -97,6 +106,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     checkTarget(to)
     checkMigrateOptions(options)
     refuseDryRun(options)
+    warnOfUnknown('migrate', options, ['downtimeMs maxRounds exceedDowntime signal onProgress'], logger)
     return whileOpen(() => mover.migrate(workload, to, options))
   }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
@@ -165,6 +175,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async run(given, options = {}) {
       checkRunOptions(options)
+      warnOfRunOptions(given, options, logger)
       const what = asRunnable(given)
       const start: typeof run = async (...order) => withKeptImage(await run(...order), what, options, view)
       if (options.env) return runWithEnv(what, options, { env, run: start, view })
@@ -182,6 +193,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkTarget(to)
       checkMigrateOptions(options)
       refuseDryRun(options)
+      warnOfUnknown('prefetch', options, ['signal onProgress'], logger)
       return whileOpen(() => mover.prefetch(workload, to, options))
     },
     stop: (workload, options) => whileOpen(() => orders.stop(workload, options)),
@@ -209,6 +221,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       const bytes = isAnyArrayBuffer(module) ? new Uint8Array(module) : module
       checkBytes('module', bytes)
       refuseDryRun(options)
+      warnOfUnknown('upgrade', options, ['isDeclared'], logger)
       const { isDeclared = false } = options
       checkBoolean('isDeclared', isDeclared)
       closing.throwIfAborted()
@@ -232,6 +245,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async drain(options = {}) {
       checkDrainOptions(options)
+      warnOfUnknown('drain', options, ['only toUntrusted timeoutMs shutdownTimeoutMs signal onProgress'], logger)
       closing.throwIfAborted()
       const wasDraining = room.isDraining
       if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = true
@@ -256,8 +270,13 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       if (peer !== undefined) checkString('peer', peer)
       return network.links.status(peer)
     },
+    setLinkMode(peer, mode) {
+      checkLinkMode(peer, mode)
+      network.links.setMode(peer, mode)
+    },
     forecast(peer, options) {
       checkForecast(peer, options)
+      warnOfUnknown('forecast', options, ['horizonMs class'], logger)
       return network.advisor.forecast(peer, options)
     },
     flags: () => flags.status,

@@ -25,9 +25,12 @@ export interface OperationCaller {
   readonly trace?: string | undefined
   /** Cancels the operation. */
   readonly signal?: AbortSignal | undefined
-  /** Gets the operation's events. An event that must not be lost waits for the promise that this returns. */
+  /**
+   * Gets the operation's events. An event that must not be lost waits for the promise that this returns, and the call fails with it.
+   * For any other event, a fault is logged.
+   */
   readonly onEvent?: ((event: object, options: { readonly isDroppable: boolean }) => unknown) | undefined
-  /** Gets a warning for each unknown argument that is ignored. @defaultValue the node's log gets it */
+  /** Gets a warning for each unknown argument that is ignored. @defaultValue a warning of the node's logger, or of the process */
   readonly onWarning?: ((warning: string) => void) | undefined
   /** Refuses each unknown argument. @defaultValue false */
   readonly isStrict?: boolean | undefined

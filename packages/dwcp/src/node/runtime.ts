@@ -254,10 +254,10 @@ async function openCodec({ clock, isV1, logger, network: { advisor, links }, opt
   readonly rateOf: (peer: NodeId) => number | undefined
   readonly usesPipe: (peer: NodeId, isWayBack?: boolean, hasReplica?: boolean) => boolean
 }> {
-  const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice, mode } = options
+  const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice } = options
   const keepableBytes = Math.max(baselineBytes, baselineStoreBytes)
   const sharedBaselines = options.sharedBaselines ?? options.siblingBaselines ?? 0
-  const { outrunsDeltas, ...byRate } = linkEncoding({ advisor, clock, forced: mode === 'auto' ? undefined : mode, keepableBytes, links })
+  const { outrunsDeltas, ...byRate } = linkEncoding({ advisor, clock, keepableBytes, links })
   const byClass = { profile: (link: LinkId | undefined) => links.mode(link ?? '') }
   const encoding = encodingChoice === 'profile' ? byClass : byRate
   const store = await openBaselines(options, logger)

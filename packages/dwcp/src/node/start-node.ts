@@ -1,7 +1,7 @@
-import { join } from 'node:path'
+import { isAbsolute, join, relative } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { completeLogger, disposable, makeDirectory, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
-import { type Address, DwcpError, type NodeId, systemClock, type WorkloadId } from '@dwcp/interface'
+import { disposable, guarded, makeDirectory, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
+import { type Address, DwcpError, type NodeId, silentLogger, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration/host'
 import { createReputation } from '@dwcp/security/reputation'
 import { Activity } from '../activity.js'
@@ -39,9 +39,10 @@ import { followDeclaredStops } from '../workloads/declared-stops.js'
 import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
 import { requireSameNode } from './directory-owner.js'
+import { warnOfNodeOptions } from './known-options.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
-import { checkNodeOptions, withoutOff } from './node-arguments.js'
+import { checkNodeOptions, settledOptions } from './node-arguments.js'
 import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
 import { openNodeGroup, reportEvidence } from './node-group.js'
 import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
@@ -70,13 +71,16 @@ import { Survivors } from './survivors.js'
  */
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
   checkNodeOptions(options)
-  const { dataDirectory, logger, onDiskFull, signal } = options
+  const settled = settledOptions(options)
+  warnOfNodeOptions(settled)
+  const { dataDirectory, logger = silentLogger, onDiskFull, signal } = settled
   signal?.throwIfAborted()
-  const warn = (error: unknown): void => completeLogger(logger).warn({ dataDirectory, error }, 'the node starts when its disk has room')
-  return untilRoom(() => startOnce(options), { signal: signal ?? undefined, onFull: onDiskFull ?? warn })
+  const warn = (error: unknown): void => logger.warn({ dataDirectory, error }, 'the node starts when its disk has room')
+  const onFull = guarded(logger, 'onDiskFull', onDiskFull ?? warn)
+  return untilRoom(() => startOnce(settled, isAbsolute(options.dataDirectory)), { signal: signal ?? undefined, onFull })
 }
 
-async function startOnce(options: NodeOptions): Promise<DwcpNode> {
+async function startOnce(options: NodeOptions, isPathAbsolute: boolean): Promise<DwcpNode> {
   checkEffectOptions(options)
   const owned = new Owned()
   const closing = new SharedAbort()
@@ -87,7 +91,7 @@ async function startOnce(options: NodeOptions): Promise<DwcpNode> {
     return closed
   }
   try {
-    return await openParts(withoutOff(options), { own: owned.own, closing: closing.signal, close })
+    return await openParts(options, { own: owned.own, closing: closing.signal, close }, isPathAbsolute)
   } catch (error) {
     await close()
     throw error
@@ -98,9 +102,10 @@ async function startOnce(options: NodeOptions): Promise<DwcpNode> {
 async function openParts(
   options: NodeOptions,
   { own, closing, close }: { readonly own: Own; readonly closing: AbortSignal; readonly close: (why?: string) => Promise<void> },
+  isPathAbsolute: boolean,
 ): Promise<DwcpNode> {
   const { clock = systemClock, capacity, dataDirectory, id, labels, tls, trust, plaintext, postQuantum } = options
-  const logger = completeLogger(options.logger)
+  const { logger = silentLogger } = options
   const name = fleetNameOf(options)
   checkRights(options.rights, trust !== undefined)
   const Dispatcher = await loadDispatcher()
@@ -280,7 +285,8 @@ async function openParts(
   }
   if (options.membership !== undefined)
     admission = own(await admitToGroup({ ...voting, directory: options.membership, self: id, clock, logger }))
-  if (options.control) own(await operations.listen(dataDirectory))
+  // A path that was given as a relative one may be too long for a socket once it is resolved.
+  if (options.control) own(await operations.listen(isPathAbsolute ? dataDirectory : relative('', dataDirectory)))
   rules.open()
   recoveries.leftOut.then(close).catch((error: unknown) => logger.error({ error }, 'this node could not be closed'))
   return node

@@ -1,5 +1,15 @@
 import { tracingChannel } from 'node:diagnostics_channel'
-import { checkFunction, checkObject, checkSignal, checkString, disposable, isRecord, withoutUndefined } from '@dwcp/base'
+import {
+  checkFunction,
+  checkObject,
+  checkSignal,
+  checkString,
+  disposable,
+  guarded,
+  isRecord,
+  warnApplication,
+  withoutUndefined,
+} from '@dwcp/base'
 import { DwcpError, type Principal } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
@@ -140,6 +150,7 @@ export class Dispatcher implements NodeOperations {
     const parts = this.#parts()
     const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user, role } = caller
     const workload = isRecord(args) && typeof args['workload'] === 'string' ? args['workload'] : undefined
+    const { logger } = parts.context
     const context: OperationContext = {
       ...parts,
       principal,
@@ -148,7 +159,7 @@ export class Dispatcher implements NodeOperations {
       user,
       role,
       signal,
-      emit: (event) => void onEvent?.(event, { isDroppable: true }),
+      emit: (event) => guarded(logger, 'onEvent', onEvent)(event, { isDroppable: true }),
       send: async (event) => void (await onEvent?.(event, { isDroppable: false })),
     }
     const run = async (): Promise<unknown> => {
@@ -157,8 +168,8 @@ export class Dispatcher implements NodeOperations {
       if (role !== undefined) requireRole(role, name, entry)
       if (role !== undefined && tenant !== undefined && entry.tenants !== 'confined')
         throw new DwcpError('ERR_CORE_DENIED', `"${name}" is not for tenants, and the caller belongs to ${tenant}`)
-      const { onWarning = (warning) => parts.context.logger.warn({ operation: name }, warning) } = caller
-      if (!isUnchecked) for (const warning of checkArguments(name, entry, args, caller)) onWarning(warning)
+      const { onWarning = (warning) => warnApplication(logger, { operation: name }, warning) } = caller
+      if (!isUnchecked) for (const warning of checkArguments(name, entry, args, caller)) guarded(logger, 'onWarning', onWarning)(warning)
       return carryOut(parseArguments(entry.args, args), context)
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })

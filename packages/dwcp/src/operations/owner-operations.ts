@@ -41,7 +41,7 @@ export const OWNER_OPERATIONS: Operations = {
       isPublished: ({ to }, { fleet: { disks, view }, workload }) =>
         !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
     },
-    async handle({ workload, to, ...options }, { fleet: { scheduler, targets, view }, node, signal }) {
+    async handle({ workload, to, epoch: _checked, ...options }, { fleet: { scheduler, targets, view }, node, signal }) {
       requireMove(workload, node.id, to)
       const order = { ...withoutUndefined(options), signal }
       const leaving = targets.migrate(workload, to, order)

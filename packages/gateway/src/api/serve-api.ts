@@ -1,6 +1,6 @@
 import { channel } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { checkFields, checkObject, checkString, isRecord, numberIn, objectOf, similarWord, withMethods } from '@dwcp/base'
+import { checkFields, checkObject, checkString, isRecord, numberIn, objectOf, similarWord, warnOfUnknown, withMethods } from '@dwcp/base'
 import type { DwcpNode } from '@dwcp/core'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
@@ -57,6 +57,7 @@ export async function serveApi(node: DwcpNode, options: ApiOptions = {}): Promis
       pages: withMethods('/metrics', '/healthz', '/readyz'),
     },
   )
+  warnOfUnknown('serveApi', options, ['listen tls postQuantum hosts clock logger oidc requestsPerSecond pages'], options.logger)
   const checkOidc = options.oidc && (await import('./oidc.js')).oidcCheck(options.oidc, options.clock ?? systemClock)
   return openServer({ ...options, node, needsTls: true }, (parts) => apiRoutes(node, { ...options, ...parts }, checkOidc))
 }

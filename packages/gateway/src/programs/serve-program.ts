@@ -1,5 +1,5 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
-import { checkFields, checkObject, checkString, listOf } from '@dwcp/base'
+import { checkFields, checkObject, checkString, listOf, warnOfUnknown } from '@dwcp/base'
 import type { DwcpNode, ProgramClient, ProgramRequest, ProgramResponse } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
@@ -51,6 +51,7 @@ export async function serveProgram(
   checkObject('client.programs', client.programs, 'fetch')
   checkString('workload', workload)
   checkFields('options', options, {}, { feeds: listOf(checkString), objects: checkString, sockets: checkSocketOptions })
+  warnOfUnknown('serveProgram', options, ['listen tls postQuantum hosts clock logger feeds objects sockets'], options.logger)
   const { programs, rules } = client
   const prefix = workload.slice(0, Math.max(0, workload.indexOf('/')))
   const target = { workload }

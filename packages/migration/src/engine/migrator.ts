@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { checkArray, checkObject, checkString, LinkedAbort, onAbort, reportThrown } from '@dwcp/base'
+import { callListener, checkArray, checkObject, checkString, LinkedAbort, onAbort, reportThrown } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -178,11 +178,10 @@ export function createMigrator(options: MigratorOptions): Migrator {
     context.replies.receive(from.nodeId, object, limits.maxFrameBytes),
   )
   const report = (workload: WorkloadId, phase: MigrationPhase | undefined): void => {
-    try {
-      options.onPhase?.(workload, phase)
-    } catch (error) {
-      reportThrown(logger, { workload, phase, error }, 'a callback for the phases of migrations threw')
-    }
+    callListener(
+      () => options.onPhase?.(workload, phase),
+      (error) => reportThrown(logger, { workload, phase, error }, 'a callback for the phases of migrations threw'),
+    )
   }
   const requireIdle = (workload: WorkloadId): void => {
     if (!outgoing.has(workload)) return

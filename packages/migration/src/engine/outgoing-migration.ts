@@ -1,4 +1,4 @@
-import { Deferred, disposable, LinkedAbort, reportThrown, unlessAborted } from '@dwcp/base'
+import { callListener, Deferred, disposable, LinkedAbort, reportThrown, unlessAborted } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -297,12 +297,11 @@ export class OutgoingMigration {
     if (phase === 'settling') this.#parts.turns[Symbol.dispose]()
     if (isNew) this.#parts.onPhase(phase)
     const progress = this.#sender?.progress ?? { round: 0, rawBytes: 0, roundRawBytes: 0, wireBytes: 0, ackedBytes: 0 }
-    try {
-      this.#parts.options.onProgress?.({ phase, ...progress })
-    } catch (error) {
-      // Who owns the workload must not depend on how well its progress can be displayed.
-      reportThrown(this.#context.logger, { workload: this.#parts.workload.id, error }, 'a progress callback threw')
-    }
+    // Who owns the workload must not depend on how well its progress can be displayed.
+    callListener(
+      () => this.#parts.options.onProgress?.({ phase, ...progress }),
+      (error) => reportThrown(this.#context.logger, { workload: this.#parts.workload.id, error }, 'a progress callback threw'),
+    )
   }
 }
 

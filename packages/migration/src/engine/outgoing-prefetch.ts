@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { disposable, sleep, withoutUndefined } from '@dwcp/base'
+import { disposable, guarded, sleep, withoutUndefined } from '@dwcp/base'
 import { type Digest, DwcpError, type NodeId, type StateChunk, type Workload } from '@dwcp/interface'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
@@ -45,7 +45,11 @@ export async function sendPrefetch(
       await waitForShare(context, to, { beganMs, lengthBytes: frame.length, signal: failing.signal })
     }
     if (chunk.kind === 'pages') sent.rawBytes += chunk.bytes.length
-    onProgress?.({
+    guarded(
+      context.logger,
+      'onProgress',
+      onProgress,
+    )({
       phase: 'copying',
       round: 1,
       roundRawBytes: sent.rawBytes,

@@ -293,6 +293,9 @@ function find(name: Capability): Found {
 }
 
 function open(): Loaded {
+  // These two end the process inside the addon, where nothing can be caught.
+  const runtime = ['bun', 'deno'].find((name) => name in process.versions)
+  if (runtime !== undefined) return { problem: `it works only in Node, and this is ${runtime}` }
   try {
     const root = packageFolder(import.meta.url, PACKAGE_NAME)
     if (root === undefined) return { problem: `${PACKAGE_NAME} was bundled away from its folder; keep it external to the bundle` }

@@ -1,9 +1,18 @@
 import { closeSync, fstatSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { link, rename, rm } from 'node:fs/promises'
 import { constants } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { checkString, isFileBusy, isMarkAlive, isSystemError, markProcess, readStartSync } from '@dwcp/base'
+import {
+  checkString,
+  isFileBusy,
+  isMarkAlive,
+  isSystemError,
+  markProcess,
+  processOfMark,
+  readStartSync,
+  requireSyncableFiles,
+} from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { loadAddon } from './addon.js'
 
@@ -15,8 +24,8 @@ const MAX_ATTEMPTS = 8
 const RETRY_PAUSE_MS = 25
 
 /**
- * Keeps other processes out of `directory` until the lock is disposed or this process ends in whatever way. The lock is a file named `lock`
- * that the system locks for this process (`flock`), which also works between containers. The file also names the process by its pid and
+ * Keeps other processes out of `directory` until the lock is disposed or this process or worker ends in whatever way. The lock is a file
+ * named `lock` that the system locks (`flock`), which also works between containers. The file also names the process by its pid and
  * start time. Without the addon, and for older nodes that know only this text, the lock works only between processes that see each other's
  * pids. It can be taken on a full disk, and on a file system without hard links.
  *
@@ -36,6 +45,7 @@ const RETRY_PAUSE_MS = 25
 export async function lockDirectory(directory: string, code: string): Promise<AsyncDisposable> {
   checkString('directory', directory)
   checkString('code', code)
+  await requireSyncableFiles()
   const mark = await markProcess()
   try {
     const release = await takeLock(directory, code, mark.text)
@@ -48,8 +58,8 @@ export async function lockDirectory(directory: string, code: string): Promise<As
 
 /** @returns the function that releases the lock. */
 async function takeLock(directory: string, code: string, self: string): Promise<() => Promise<void>> {
-  const path = join(directory, 'lock')
-  const claim = join(directory, `lock.${self.replaceAll(' ', '_')}.${crypto.randomUUID()}`)
+  const path = resolve(directory, 'lock')
+  const claim = resolve(directory, `lock.${self.replaceAll(' ', '_')}.${crypto.randomUUID()}`)
   let owner: string | undefined
   // A further attempt follows after a dead owner's lock was removed.
   for (let round = 0; round < MAX_ATTEMPTS; round++) {
@@ -65,7 +75,7 @@ async function takeLock(directory: string, code: string, self: string): Promise<
     }
     if (owner === undefined) continue
     if (await isMarkAlive(owner)) {
-      const text = `${directory} is in use by process ${owner.split(' ')[0]}: use another directory, or end that process`
+      const text = `${directory} is in use by process ${await processOfMark(owner)}: use another directory, or end that process`
       throw new DwcpError(code, text, { details: { directory, owner } })
     }
     await setTimeout(RETRY_PAUSE_MS)
@@ -85,8 +95,7 @@ export async function lockOwner(directory: string): Promise<number | undefined> 
   checkString('directory', directory)
   try {
     const text = readStartSync(join(directory, 'lock'), OWNER_BYTES_MAX)
-    for (const owner of text === '' ? claimsIn(directory).values() : [text])
-      if (await isMarkAlive(owner)) return Number(owner.split(' ')[0])
+    for (const owner of text === '' ? claimsIn(directory).values() : [text]) if (await isMarkAlive(owner)) return await processOfMark(owner)
   } catch (error) {
     if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
   }

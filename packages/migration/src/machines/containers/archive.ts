@@ -1,7 +1,7 @@
 // The files of an image, in a folder or in a tar file. Nothing is ever extracted: a tar file is only read at the offsets of its entries.
 import { createReadStream } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
-import { join, posix } from 'node:path'
+import { join, posix, resolve } from 'node:path'
 import { readInto } from '@dwcp/base'
 import type { WorkloadImage } from '@dwcp/interface'
 import { machineError } from '../errors.js'
@@ -20,10 +20,12 @@ export const badImage = (why: string, cause?: unknown): Error =>
 
 /** A part of a file, which is opened for each reading. */
 export function rangeOf(path: string, start: number, lengthBytes: number): WorkloadImage {
+  // It is read later, when the application may have changed its directory.
+  const file = resolve(path)
   return {
     lengthBytes,
     async *stream() {
-      if (lengthBytes > 0) yield* createReadStream(path, { start, end: start + lengthBytes - 1, highWaterMark: 1 << 20 })
+      if (lengthBytes > 0) yield* createReadStream(file, { start, end: start + lengthBytes - 1, highWaterMark: 1 << 20 })
     },
   }
 }

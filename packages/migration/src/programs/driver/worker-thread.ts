@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { afterPromises, ByteWriter, Deferred, messageOf, OwnTime, onAbort, unlessLate } from '@dwcp/base'
-import { type DwcpError, systemClock } from '@dwcp/interface'
+import { afterPromises, ByteWriter, Deferred, guarded, messageOf, OwnTime, onAbort, unlessLate } from '@dwcp/base'
+import { type DwcpError, silentLogger, systemClock } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import { forThreads } from '../module/shared-modules.js'
 import type { PagingOptions } from '../shard/paged-memory.js'
@@ -286,7 +286,7 @@ export class WorkerThread {
       case 'refused':
         return this.#settle(message.id)?.reject(restoreError(message.error))
       case 'record':
-        return this.#runtime.record?.(this.#workload, message.input)
+        return guarded(silentLogger, 'record', this.#runtime.record)(this.#workload, message.input)
       case 'slices':
         this.onRecord?.(message.data, message.busyMs)
         // The answers must wait for the disks anyway, so the record sets out first.

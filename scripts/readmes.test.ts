@@ -1,0 +1,49 @@
+// The first program of each package's README is run as it is printed, in an empty folder, against the built packages.
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { transformSync } from 'esbuild'
+import { expect, onTestFinished, test } from 'vitest'
+import { publishable, root } from './workspace.mjs'
+
+/** These are a server that does not end, the demo, which has its own tests, and a client of a fleet that runs already. */
+const LEFT_OUT = ['@dwcp/telemetry', '@dwcp/cli', '@dwcp/client']
+
+const blockOf = (path: string, head: string): string | undefined =>
+  new RegExp(`^\`\`\`${head}\\n([^]*?)^\`\`\``, 'm').exec(readFileSync(path, 'utf8'))?.[1]
+
+const programs = publishable().flatMap(({ name, directory }) => {
+  const code = blockOf(join(directory, 'README.md'), 'ts')
+  return code === undefined || LEFT_OUT.includes(name) ? [] : [{ name, code }]
+})
+
+function run(code: string, files: Readonly<Record<string, string>>): { readonly status: number | null; readonly said: string } {
+  const cwd = mkdtempSync(join(tmpdir(), 'dwcp-readme-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  mkdirSync(join(cwd, 'node_modules', '@dwcp'), { recursive: true })
+  for (const { name, directory } of publishable()) symlinkSync(directory, join(cwd, 'node_modules', name))
+  // The collection at the end makes Node complain of each file that was left open.
+  const program = transformSync(`${code}\ngc()\nawait new Promise(setImmediate)`, { loader: 'ts', target: 'node20' }).code
+  for (const [name, text] of Object.entries({ ...files, 'main.mjs': program })) writeFileSync(join(cwd, name), text)
+  const env = { ...process.env, TMPDIR: cwd }
+  const { status, stdout, stderr } = spawnSync(process.execPath, ['--expose-gc', 'main.mjs'], {
+    cwd,
+    env,
+    encoding: 'utf8',
+    timeout: 100_000,
+  })
+  return { status, said: stdout + stderr }
+}
+
+test.each(programs)('the first program of $name prints something, warns of nothing, and ends', ({ code }) => {
+  const { status, said } = run(code, { 'room.ts': blockOf(join(root, 'docs', 'start.md'), 'ts save=room.ts') ?? '' })
+  expect(status, said).toBe(0)
+  expect(said).toMatch(/\S/)
+  expect(said).not.toContain('Warning')
+})
+
+test('the program for HDE in the main README closes its files', () => {
+  const code = blockOf(join(root, 'README.md'), 'mjs save=delta.mjs') ?? 'missing'
+  expect(run(code, { 'old.img': 'old', 'new.img': 'new' })).toEqual({ status: 0, said: '' })
+})

@@ -437,6 +437,28 @@ importers:
         specifier: 8.23.4
         version: 8.23.4
 
+  packages/client:
+    dependencies:
+      '@dwcp/interface':
+        specifier: workspace:^
+        version: link:../interface
+    devDependencies:
+      '@dwcp/base':
+        specifier: workspace:*
+        version: link:../base
+      '@types/node':
+        specifier: 'catalog:'
+        version: 20.19.43
+      tsup:
+        specifier: 'catalog:'
+        version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(typescript@6.0.3)(yaml@2.9.1)
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@opentelemetry/api@1.9.0)(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(yaml@2.9.1))
+
   packages/cloud:
     dependencies:
       '@dwcp/control':
@@ -544,6 +566,9 @@ importers:
       '@dwcp/ass':
         specifier: workspace:^
         version: link:../ass
+      '@dwcp/client':
+        specifier: workspace:^
+        version: link:../client
       '@dwcp/hde':
         specifier: workspace:^
         version: link:../hde
@@ -651,6 +676,9 @@ importers:
 
   packages/gateway:
     dependencies:
+      '@dwcp/client':
+        specifier: workspace:^
+        version: link:../client
       '@dwcp/core':
         specifier: workspace:^
         version: link:../dwcp

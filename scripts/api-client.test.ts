@@ -1,4 +1,4 @@
-// Tests the API with the operations of all packages. `npm test -- scripts/api-client -u` writes the types of its client again.
+// Tests the API with the operations of all packages. `npm test -- scripts/api-client -u` writes the types of its clients again.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,6 +9,7 @@ import { startControl } from '../packages/control/src/index.ts'
 import { type DwcpNode, foundCluster, ROLES, type Role, startNode } from '../packages/dwcp/src/index.ts'
 import { startFederation } from '../packages/federation/src/index.ts'
 import { addTokenOperations, type Gateway, serveApi } from '../packages/gateway/src/index.ts'
+import { clientTypes } from './client-types.ts'
 import { root } from './workspace.mjs'
 
 type Body = { readonly content: { readonly 'application/json': { readonly schema: JsonSchema } } }
@@ -21,8 +22,8 @@ function typeOf(schema: JsonSchema | boolean | undefined): string {
   const { additionalProperties, anyOf = schema.oneOf, description = '', items, properties = {}, required = [], type = 'unknown' } = schema
   const values = schema.enum ?? (schema.const === undefined ? undefined : [schema.const])
   if (values) return values.map((one) => JSON.stringify(one)).join(' | ')
-  // Released programs pass any record as a spec.
-  if (description === 'Spec') return 'Record<string, unknown>'
+  // Released programs pass any record as a spec, and read any field of a key's entry.
+  if (['Spec', 'entry', 'change'].includes(description)) return 'Record<string, unknown>'
   if (anyOf) return anyOf.map(typeOf).join(' | ')
   if (type === 'array') return `ReadonlyArray<${typeOf(Array.isArray(items) ? undefined : items)}>`
   if (type !== 'object') return [type].flat().join(' | ').replace('integer', 'number')
@@ -100,4 +101,9 @@ test('the clients know which arguments released nodes would ignore', async () =>
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
 ${rows.join('')}}
 `).toMatchFileSnapshot(join(root, 'packages/gateway/src/client/new-arguments.ts'))
+})
+
+test('@dwcp/client has the arguments, the result and the events of each operation, and each error code', async () => {
+  for (const [name, text] of Object.entries(clientTypes(node.operations.list())))
+    await expect(text).toMatchFileSnapshot(join(root, `packages/client/src/${name}.ts`))
 })

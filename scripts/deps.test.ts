@@ -28,10 +28,13 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/acp': [INTERFACE, `${NATIVE}/file`, `${NATIVE}/lock`],
   '@dwcp/itp': [INTERFACE, TABLE],
   '@dwcp/program': [INTERFACE],
+  '@dwcp/client': [INTERFACE],
   '@dwcp/compliance': [INTERFACE],
   '@dwcp/sim': [INTERFACE],
   '@dwcp/core': [
     INTERFACE,
+    '@dwcp/client',
+    '@dwcp/client/transport',
     '@dwcp/program',
     NATIVE,
     '@dwcp/security',
@@ -65,6 +68,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/federation': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/security', '@dwcp/core/transfer'],
   '@dwcp/gateway': [
     INTERFACE,
+    '@dwcp/client',
+    '@dwcp/client/transport',
     '@dwcp/core',
     '@dwcp/core/consensus',
     '@dwcp/core/samples',
@@ -104,7 +109,8 @@ const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/nat', '@dwcp/sim/
 const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/hde': [`${NATIVE}/pipe`],
   '@dwcp/core': [`${NATIVE}/pipe`],
-  '@dwcp/gateway': ['@dwcp/core/testing'],
+  '@dwcp/gateway': ['@dwcp/core/manage', '@dwcp/core/testing'],
+  '@dwcp/cli': ['@dwcp/core/manage'],
   '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
 }
 

@@ -17,6 +17,7 @@ const entries = [
   'src/encoding.ts',
   'src/forecast.ts',
   'src/machines.ts',
+  'src/manage.ts',
   'src/placement.ts',
   'src/program.ts',
   'src/samples.ts',

@@ -1,8 +1,9 @@
 import { getEventListeners } from 'node:events'
 import { systemClock } from '@dwcp/interface'
 import { expect, test, vi } from 'vitest'
-import { LinkedAbort, SharedAbort, unlessAborted, unlessLate } from './abort.ts'
+import { LinkedAbort, unlessAborted, unlessLate } from './abort.ts'
 import { Notifier } from './notifier.ts'
+import { SharedAbort } from './shared-abort.ts'
 
 test('aborts with the reason of the first signal that does', () => {
   const first = new AbortController()

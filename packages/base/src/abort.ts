@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import type { Clock } from '@dwcp/interface'
 
 const NOT_LISTENING: Disposable = { [Symbol.dispose]: () => undefined }
@@ -24,14 +23,6 @@ export function unlessAborted<T>(signal: AbortSignal | undefined, promise: Promi
 export async function unlessLate<T>(clock: Clock, withinMs: number, work: Promise<T>): Promise<T | undefined> {
   using late = new LinkedAbort().abortAfter(clock, withinMs, () => undefined)
   return await unlessAborted(late.signal, work).catch(() => undefined)
-}
-
-/** A controller for a signal to which any number may listen, such as that of a part which closes. Node warns of more than ten otherwise. */
-export class SharedAbort extends AbortController {
-  constructor() {
-    super()
-    setMaxListeners(0, this.signal)
-  }
 }
 
 /**

@@ -1,7 +1,7 @@
 import { systemClock } from '@dwcp/interface'
-import { SharedAbort } from './abort.js'
 import { HANG_MS } from './failover-limits.js'
 import { OwnTime } from './host/own-time.js'
+import { SharedAbort } from './shared-abort.js'
 import { every } from './sleep.js'
 
 const TICK_MS = 1_000

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { SharedAbort } from './abort.ts'
 import { Deferred } from './deferred.ts'
+import { SharedAbort } from './shared-abort.ts'
 import { WorkQueue } from './work-queue.ts'
 
 type Kind = Parameters<WorkQueue['run']>[3]

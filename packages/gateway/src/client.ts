@@ -1,8 +1,8 @@
+export type { ApiWorkloadOptions } from '@dwcp/client'
 export {
   type ApiCallOptions,
   type ApiClient,
   type ApiClientOptions,
-  type ApiWorkloadOptions,
   createApiClient,
 } from './client/api-client.js'
 export type { ApiOperations } from './client/api-operations.js'

@@ -13,6 +13,7 @@ export const BUSY_CODES: readonly string[] = ['EPERM', 'EACCES', 'EBUSY']
 /** Puts the names in a directory on stable storage. Only then does a new or renamed file survive a power failure under its name. */
 export async function syncDirectory(path: string): Promise<void> {
   if (!system().syncsDirectories) return
+  await requireSyncableFiles()
   const directory = await open(path, 'r')
   try {
     await directory.sync()

@@ -34,6 +34,7 @@ export const reportOperation = (parts: Parts): AddedOperation =>
     right: 'administer',
     role: 'admin',
     isChange: false,
+    isRead: true,
     args: v.object({
       backupWithinMs: v.optional(Duration, 2 * DAY_MS),
       drillWithinMs: v.optional(Duration, 90 * DAY_MS),

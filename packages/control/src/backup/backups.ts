@@ -112,7 +112,8 @@ export class Backups {
 
   /** They name paths of the node, so none has a role. They record themselves, without the secrets that a place may have. */
   operations(): Readonly<Record<string, AddedOperation>> {
-    const local = { right: 'administer', isChange: false } as const
+    const events = v.object({ event: v.picklist(['part', 'waiting']), part: v.string() })
+    const local = { right: 'administer', isChange: false, events } as const
     const callerOf = (call: OperationCall): Caller => ({ emit: call.emit, signal: call.signal, who: whoIs(call) })
     return {
       'backup.run': defineOperation({

@@ -11,6 +11,7 @@ import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
 import { historyOf, rollBack } from './history.js'
+import { StatusName } from './overview.js'
 import { recordsFor, Status } from './read-status.js'
 import { waitForSpecs } from './wait-for-specs.js'
 import { deleteSpec, previewDeletion, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
@@ -20,7 +21,17 @@ const Maybe = v.optional(v.string())
 const Flag = v.optional(v.boolean())
 const upTo = (min: number, max: number): v.GenericSchema<number> => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const Named = { kind: v.string(), name: v.string() }
-const State = { status: Maybe, state: v.string(), why: v.string(), node: Maybe }
+const State = { status: v.optional(StatusName), state: v.string(), why: v.string(), node: Maybe }
+const Fulfilment = {
+  ...State,
+  workloads: v.optional(v.number()),
+  running: v.optional(v.number()),
+  inStatus: v.optional(v.number()),
+  inState: v.optional(v.number()),
+  left: v.optional(v.array(v.string())),
+  losses: Maybe,
+  programs: v.optional(v.array(v.string())),
+}
 const Differences = v.array(v.object({ key: v.string(), from: Maybe, to: Maybe }))
 const Applied = {
   changes: v.array(v.object({ ...Named, change: v.string(), digest: Maybe, note: Maybe, differences: v.optional(Differences) })),
@@ -113,20 +124,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       ...confined,
       args: v.object({ kind: v.optional(Text), name: v.optional(Text) }),
       result: v.object({
-        specs: v.array(
-          v.object({
-            ...Named,
-            spec: SpecSchema,
-            ...State,
-            workloads: v.optional(v.number()),
-            running: v.optional(v.number()),
-            inStatus: v.optional(v.number()),
-            inState: v.optional(v.number()),
-            left: v.optional(v.array(v.string())),
-            losses: Maybe,
-            programs: v.optional(v.array(v.string())),
-          }),
-        ),
+        specs: v.array(v.object({ ...Named, spec: SpecSchema, ...Fulfilment })),
         leader: Maybe,
         isPaused: v.boolean(),
       }),
@@ -149,6 +147,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       ...confined,
       args: v.object({ specs: v.array(v.object({ ...Named, digest: Maybe, isDeleted: Flag })) }),
       result: v.object({}),
+      events: v.object({ ...Named, ...Fulfilment }),
       handle: ({ specs }, call) => waitForSpecs(parts, specs, status, call).then(() => ({})),
     }),
 

@@ -8,16 +8,17 @@ import { isOwnName } from '../tenants/rules.js'
 import { Status } from './read-status.js'
 
 const Maybe = v.optional(v.string())
+export const StatusName: v.GenericSchema<string> = v.pipe(v.string(), v.description('WorkloadStatusName'))
 const Workload = v.object({
   name: v.string(),
   spec: v.string(),
-  status: Maybe,
+  status: v.optional(StatusName),
   state: v.string(),
   why: v.string(),
   node: Maybe,
   program: Maybe,
 })
-const Off = v.object({ id: v.string(), node: v.string(), status: v.string(), kind: Maybe })
+const Off = v.object({ id: v.string(), node: v.string(), status: StatusName, kind: Maybe })
 /** It names its fields, since the others may tell of the nodes, as the reason for too few copies does. */
 const Hosted = v.object({
   ...Off.entries,

@@ -99,6 +99,8 @@ const FEATURES = [
   'following-snapshots',
   // It gives each new machine from a disk image a drive for cloud-init.
   'cloud-init-drives',
+  // It sends the progress of a call to a caller that asks for it, and drains for another member of its Raft group.
+  'followed-calls',
 ] as const
 
 /** Something that a node understands from some version on. */

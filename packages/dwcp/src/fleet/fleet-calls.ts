@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { Deferred, detailsOf, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
+import { Deferred, detailsOf, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -26,7 +26,7 @@ export interface FleetCallParts {
   readonly authorize: (from: Principal) => void
 }
 
-type Answer = (from: Principal, request: unknown, signal: AbortSignal) => Promise<unknown>
+type Answer = (from: Principal, request: unknown, signal: AbortSignal, onEvent?: (event: object) => void) => Promise<unknown>
 
 const CHANNEL = 'fleet-calls'
 /** How long a peer may be silent after a question. The caller gives up soon, since other nodes can be asked. */
@@ -70,7 +70,8 @@ const HEADER_BYTES = 4096
 /** A node up to 3.3.0 sends none, and ignores them. */
 const Details = v.optional(v.record(v.string(), v.unknown()))
 const EnvelopeSchema = v.variant('kind', [
-  v.object({ kind: v.literal('ask'), id: Name, request: v.unknown() }),
+  v.object({ kind: v.literal('ask'), id: Name, request: v.unknown(), isFollowed: v.exactOptional(v.boolean()) }),
+  v.object({ kind: v.literal('event'), id: Name, event: v.record(v.string(), v.unknown()) }),
   v.object({ kind: v.picklist(['poll', 'cancel', 'working', 'unknown']), id: Name }),
   v.object({ kind: v.literal('answer'), id: Name, value: v.unknown() }),
   v.object({ kind: v.literal('refusal'), id: Name, code: Name, message: v.string(), retryable: v.boolean(), details: Details }),
@@ -118,10 +119,11 @@ export class FleetCalls implements Disposable {
   }
 
   /**
+   * @param onEvent - Gets the progress, some of which may be lost. Give it only for a peer that knows `followed-calls`.
    * @throws what the peer has thrown, with the peer as `details.node` unless that names another node; `ERR_CORE_NO_ANSWER` if it is silent,
    * in which case it may have carried the request out.
    */
-  async call(to: NodeId, request: FleetRequest, signal?: AbortSignal): Promise<unknown> {
+  async call(to: NodeId, request: FleetRequest, signal?: AbortSignal, onEvent?: (event: object) => void): Promise<unknown> {
     const { clock, isGone } = this.#parts
     const id = randomUUID()
     const silenceMs = QUESTION_SILENCE_MS.get(request.kind) ?? ORDER_SILENCE_MS
@@ -138,6 +140,7 @@ export class FleetCalls implements Disposable {
     let pollMs = RETRY_MS
     let heardMs = clock.monotonicMs()
     this.#waiting.set(keyOf(to, id), (reply) => {
+      if (reply.kind === 'event') return onEvent?.(reply.event)
       heardMs = clock.monotonicMs()
       pollMs = reply.kind === 'working' ? WORKING_POLL_MS : RETRY_MS
       if (reply.kind === 'answer') result.resolve(reply.value)
@@ -151,7 +154,7 @@ export class FleetCalls implements Disposable {
         if (!isGone(to)) heardMs = clock.monotonicMs()
         if (clock.monotonicMs() - heardMs >= GONE_SILENCE_MS) throw unanswered(GONE_SILENCE_MS)
         if (!isMissing) this.#post(to, { kind: 'poll', id })
-        else if (!WITH_MODULE.includes(request.kind)) this.#post(to, { kind: 'ask', id, request })
+        else if (!WITH_MODULE.includes(request.kind)) this.#post(to, { kind: 'ask', id, request, ...(onEvent && { isFollowed: true }) })
         else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, onProgress)
         isMissing = false
         await sleep(clock, pollMs, ending.signal)
@@ -195,13 +198,17 @@ export class FleetCalls implements Disposable {
     else this.#post(from.nodeId, known ?? { kind: 'unknown', id })
   }
 
-  async #work(from: Principal, { id, request }: Extract<Envelope, { kind: 'ask' }>, answer: Answer): Promise<void> {
+  async #work(from: Principal, { id, request, isFollowed }: Extract<Envelope, { kind: 'ask' }>, answer: Answer): Promise<void> {
     const key = keyOf(from.nodeId, id)
     using cancel = new LinkedAbort(this.#closing.signal)
     this.#working.set(key, cancel)
+    const tell = (event: object): void => {
+      const envelope = { kind: 'event', id, event: withoutUndefined({ ...event }) } as const
+      if (encode(envelope).length <= this.#parts.transport.maxMessageBytes) this.#post(from.nodeId, envelope)
+    }
     let reply: Envelope
     try {
-      reply = { kind: 'answer', id, value: await answer(from, request, cancel.signal) }
+      reply = { kind: 'answer', id, value: await answer(from, request, cancel.signal, isFollowed ? tell : undefined) }
     } catch (error) {
       const { code, retryable } = isDwcpError(error) ? error : { code: 'ERR_WORKLOAD_FAILED', retryable: false }
       reply = { kind: 'refusal', id, code, retryable, message: messageOf(error).slice(0, 4096), details: detailsOf(error) }

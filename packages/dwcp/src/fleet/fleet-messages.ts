@@ -138,6 +138,7 @@ export type FleetRequest =
   | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
+  | { readonly kind: 'drain' | 'undrain'; readonly timeoutMs?: number; readonly toUntrusted?: boolean; readonly workload?: never }
   | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }
   | {
       readonly kind: 'doubt-copies'

@@ -123,7 +123,8 @@ export function withKind({ kind: _former, ...needs }: Needs, kind: string): Need
 }
 
 /** The needs as a start has named them, for the next one. */
-export function asAsked({ askedBytes, kind: _kind, ...needs }: Needs): Omit<Needs, 'askedBytes' | 'kind'> {
+export function asAsked(given: Needs): Omit<Needs, 'askedBytes' | 'hasDefaultReplicas' | 'kind'> {
+  const { askedBytes, hasDefaultReplicas: _default, kind: _kind, ...needs } = given
   return { ...needs, demand: { ...needs.demand, memoryBytes: askedBytes ?? needs.demand.memoryBytes } }
 }
 

@@ -1,6 +1,6 @@
 import { types } from 'node:util'
-import { checkObject, isZeros } from '@dwcp/base'
-import { DwcpError, type WorkloadImage } from '@dwcp/interface'
+import { checkObject, sendImage } from '@dwcp/base'
+import type { WorkloadImage } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf, imageOf } from './image.js'
 
@@ -30,10 +30,6 @@ export interface ImageUpgradeOptions {
   readonly timeoutMs?: number
 }
 
-/** Its base64 fits into one line of the control socket. */
-const PIECE_BYTES = 1 << 20
-/** The longest run of zeros that one call stands for. A node hashes it at once. */
-export const MAX_ZERO_BYTES: number = 16 << 20
 const Received = v.object({ receivedBytes: v.number() })
 
 /**
@@ -50,32 +46,7 @@ export async function uploadImage(
 ): Promise<string> {
   const image = types.isUint8Array(given) ? imageOf(given) : given
   checkObject('image', image, 'stream')
-  const file = { digest: await digestOf(image, new AbortController().signal), lengthBytes: image.lengthBytes, ...(isDisk && { isDisk }) }
-  const send = async (piece: object): Promise<number> => v.parse(Received, await call({ ...file, ...piece })).receivedBytes
-  let receivedBytes = await send({})
-  let offset = 0
-  if (receivedBytes === file.lengthBytes) return file.digest
-  /** Sends what the node lacks between `start` and `end`. It may have some already, from an upload that was cut or from another caller. */
-  const sendRange = async (start: number, end: number, partFrom: (at: number) => object): Promise<void> => {
-    while (receivedBytes < end) {
-      if (receivedBytes < start)
-        throw new DwcpError('ERR_CORE_NO_IMAGE', 'the node has dropped the upload, as when many arrive at once: try again', {
-          retryable: true,
-        })
-      receivedBytes = await send({ offset: receivedBytes, ...partFrom(receivedBytes) })
-    }
-  }
-  let zerosStart = 0
-  const sendZeros = (end: number): Promise<void> => sendRange(zerosStart, end, (at) => ({ zeroBytes: Math.min(MAX_ZERO_BYTES, end - at) }))
-  for await (const piece of image.stream()) {
-    const start = offset
-    offset += piece.length
-    const isHole = isDisk && isZeros(piece)
-    if (isHole && offset - zerosStart < MAX_ZERO_BYTES) continue
-    await sendZeros(isHole ? offset : start)
-    await sendRange(start, offset, (at) => ({ data: Buffer.from(piece.subarray(at - start, at - start + PIECE_BYTES)).toString('base64') }))
-    zerosStart = offset
-  }
-  await sendZeros(offset)
-  return file.digest
+  const digest = await digestOf(image, new AbortController().signal)
+  await sendImage(image, { digest, isDisk }, async (piece) => v.parse(Received, await call({ ...piece })).receivedBytes)
+  return digest
 }

@@ -60,12 +60,16 @@ export interface OperationDescription {
   readonly isForwarded: boolean
   /** The arguments that nodes of a released version would ignore. */
   readonly newArguments?: readonly string[] | undefined
+  /** Whether it only reads, so that a client may repeat it. */
+  readonly isRead?: boolean | undefined
   /** Whether its result with `dryRun` is a {@link DryRun}. */
   readonly hasPreview?: boolean | undefined
   /** The valibot schema of the arguments. It can be converted to JSON Schema. */
   readonly args: object
   /** The valibot schema of the result, which may have further fields. It can be converted to JSON Schema. */
   readonly result: object
+  /** The valibot schema of its events, if it sends any. It can be converted to JSON Schema. */
+  readonly events?: object | undefined
 }
 
 /** A valibot schema whose output is `T`. */
@@ -104,8 +108,12 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
   /** Says what the call would destroy, and refuses what `handle` would. With it, the operation has the argument `dryRun`. */
   preview?(args: Args, call: OperationCall): Promise<readonly string[] | Omit<DryRun, 'isDryRun'>>
   readonly result: OperationSchema<Result>
+  /** What it gives to `emit` and `send`, for the types of clients. @defaultValue it sends no events */
+  readonly events?: OperationSchema<object>
   /** Whether a call changes anything. @defaultValue true, unless the right is `view` or `request` */
   readonly isChange?: boolean | { check(args: Args): boolean }['check']
+  /** Whether it only reads, so that a client may repeat it. @defaultValue true if the right is `view` */
+  readonly isRead?: boolean
   /** The arguments that may be recorded. @defaultValue those that name things, such as `workload`, `name` and `to` */
   readonly audited?: readonly string[]
   handle(args: Args, call: OperationCall): Promise<ReadonlyResult<Result>>

@@ -9,7 +9,7 @@ import { membersOf } from '../membership/group-members.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import { describeDisks, unprovenOf } from './disk-copies.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
-import { Amount, Count, Text } from './entry/schemas.js'
+import { Amount, Count, ReadProgress, Text } from './entry/schemas.js'
 
 /** So many copies or findings, with reasons of this length, fit into a message. */
 const PAGE_ITEMS = 64
@@ -75,6 +75,7 @@ export const COPY_OPERATIONS: Operations = {
     needsOneWorkload: false,
     args: Which,
     result: v.object({ ...REPORT, findings: Findings }),
+    events: ReadProgress,
     async handle({ workload }, context) {
       const reports: CopiesReport[] = []
       let readBytes = 0

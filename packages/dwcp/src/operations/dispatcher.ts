@@ -62,7 +62,7 @@ export class Dispatcher implements NodeOperations {
 
   list(): readonly OperationDescription[] {
     return [...this.#table].map(([name, entry]) => {
-      const { summary, right, role, tenants, forwarding, args, result, newArguments } = entry
+      const { summary, right, role, tenants, forwarding, args, result, events, newArguments } = entry
       return {
         name,
         summary,
@@ -72,7 +72,9 @@ export class Dispatcher implements NodeOperations {
         isForwarded: forwarding !== undefined,
         args,
         result,
+        events,
         newArguments,
+        isRead: entry.isRead ?? right === 'view',
         hasPreview: entry.preview !== undefined,
       }
     })
@@ -127,7 +129,7 @@ export class Dispatcher implements NodeOperations {
   }
 
   /** Answers another node. Such a call is never forwarded, so it cannot go round in a circle or gain this node's rights. */
-  async answer(principal: Principal, request: unknown, signal: AbortSignal): Promise<unknown> {
+  async answer(principal: Principal, request: unknown, signal: AbortSignal, onEvent?: (event: object) => void): Promise<unknown> {
     const { kind, onBehalfOf, ...origin } = parseArguments(PeerRequest, request)
     const called = PEER_CALLS.get(kind)
     if (called === undefined) throw operationError(`this node does not know the call "${kind}"`)
@@ -136,7 +138,7 @@ export class Dispatcher implements NodeOperations {
     const isArgument = ([name]: [string, unknown]): boolean => !Object.hasOwn(PeerRequest.entries, name)
     const args = origin.isStrict ? Object.fromEntries(Object.entries(request ?? {}).filter(isArgument)) : request
     // A newer node may send more than this one knows. It sets `isStrict` where that matters.
-    return this.#run({ ...called, args, caller: { ...origin, principal, signal }, isUnchecked: !origin.isStrict }, (...call) =>
+    return this.#run({ ...called, args, caller: { ...origin, principal, signal, onEvent }, isUnchecked: !origin.isStrict }, (...call) =>
       handleAsOwner(called.entry, ...call),
     )
   }
@@ -151,7 +153,7 @@ export class Dispatcher implements NodeOperations {
     const { onEvent, principal, signal = new AbortController().signal, tenant, trace, user, role } = caller
     const workload = isRecord(args) && typeof args['workload'] === 'string' ? args['workload'] : undefined
     const { logger } = parts.context
-    const context: OperationContext = {
+    const context: OperationContext<object> = {
       ...parts,
       principal,
       tenant,
@@ -159,6 +161,7 @@ export class Dispatcher implements NodeOperations {
       user,
       role,
       signal,
+      isFollowed: onEvent !== undefined,
       emit: (event) => guarded(logger, 'onEvent', onEvent)(event, { isDroppable: true }),
       send: async (event) => void (await onEvent?.(event, { isDroppable: false })),
     }

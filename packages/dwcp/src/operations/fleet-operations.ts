@@ -4,8 +4,8 @@ import * as v from 'valibot'
 import { isUnrelated } from '../fleet/disk-records.js'
 import type { FleetMember } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
-import { type OperationParts, type Operations, operation, VIEW } from './entry/operation.js'
-import { Count, Described, NoArguments, NoResult, Text } from './entry/schemas.js'
+import { ADMINISTER, type OperationParts, type Operations, operation, VIEW } from './entry/operation.js'
+import { Count, Described, NoArguments, NoResult, StatusName, Text } from './entry/schemas.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
 
 /** Changes often come in bursts, for which one view is sent. */
@@ -21,14 +21,16 @@ const View = v.object({
   self: Text,
   nodes: v.array(Described('FleetMember')),
   workloads: v.array(Described('FleetWorkload')),
-  off: v.array(Described('OffWorkload')),
-  unloaded: v.optional(v.array(v.object({ id: Text, node: Text, status: Text }))),
+  off: v.array(Described('OffWorkloadStatus')),
+  unloaded: v.optional(v.array(v.object({ id: Text, node: Text, status: StatusName }))),
   unrelatedDisks: v.array(v.object({ id: Text, node: Text, sizeBytes: Count })),
   links: v.array(Described('FleetLinkStatus')),
   relayed: v.optional(v.array(Described('RelayedLink'))),
   unreachable: v.optional(v.array(Described('UnreachablePair'))),
   ...HEALTH_FIELDS,
 })
+
+const Watched: v.GenericSchema<unknown, object> = View
 
 /** The operations on a node's fleet. */
 export const FLEET_OPERATIONS: Operations = {
@@ -46,6 +48,7 @@ export const FLEET_OPERATIONS: Operations = {
     ...VIEW,
     args: NoArguments,
     result: NoResult,
+    events: Watched,
     async handle(_args, context) {
       const { clock } = context.context
       const { view } = context.fleet
@@ -64,6 +67,20 @@ export const FLEET_OPERATIONS: Operations = {
         const bySizeMs = COLLECT_ENTRY_MS * (next.nodes.length + next.workloads.length)
         await sleep(clock, Math.min(COLLECT_MAX_MS, Math.max(COLLECT_MS, bySizeMs)), ended.signal)
       }
+    },
+  }),
+
+  'link-mode': operation({
+    summary:
+      'Sets the class of the link from this node to a `peer`, until this node closes. With `auto` it is measured. `status` shows it.',
+    ...ADMINISTER,
+    audited: ['peer', 'mode'],
+    args: v.object({ peer: Text, mode: v.picklist(['auto', 'datacenter', 'hybrid', 'internet']) }),
+    result: NoResult,
+    async handle({ mode, peer }, { fleet: { scheduler, view }, node }) {
+      if (view.member(peer) === undefined) throw scheduler.unknownNode(peer)
+      node.setLinkMode(peer, mode)
+      return null
     },
   }),
 }

@@ -10,7 +10,7 @@ import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
 import { deriveStatus, statusInWords } from '../workloads/workload-status.js'
 import type { OperationParts } from './entry/operation.js'
-import { Text } from './entry/schemas.js'
+import { StatusName, Text } from './entry/schemas.js'
 
 const Group = v.object({
   leader: v.optional(Text),
@@ -26,7 +26,7 @@ const RULES_MS = 1000
 
 export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknown, object | undefined>>> = {
   group: v.optional(Group),
-  down: v.array(v.object({ id: Text, node: Text, status: v.optional(Text), isDurable: v.boolean() })),
+  down: v.array(v.object({ id: Text, node: Text, status: v.optional(StatusName), isDurable: v.boolean() })),
   problems: v.array(v.object({ kind: Text, message: v.string(), node: v.optional(Text), workload: v.optional(Text) })),
 }
 

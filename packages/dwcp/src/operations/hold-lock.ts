@@ -10,7 +10,12 @@ const RELEASE_MS = 2000
  * Holds a lock for a caller. Each event tells that the lock is held, and how long it stays so if no further event follows. @throws
  * `ERR_KV_LEASE_LOST`
  */
-export async function holdLock(kv: Kv, name: string, ttlMs: number, { context, emit, signal }: OperationContext): Promise<void> {
+export async function holdLock(
+  kv: Kv,
+  name: string,
+  ttlMs: number,
+  { context, emit, signal }: OperationContext<{ token: number; remainingMs: number }>,
+): Promise<void> {
   let holdsUntilMs = 0
   // 0 means that the lock is not held yet. Renewals then keep the caller's place in the queue.
   let token = 0

@@ -19,6 +19,7 @@ export const LOG_OPERATIONS: Operations = {
       'Gives the last `limit` lines that a program has logged on any node, or all workloads of a spec with `count`. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled.',
     ...DEPLOY,
     isChange: false,
+    isRead: true,
     tenants: 'confined',
     needsOneWorkload: false,
     args: v.object({
@@ -29,6 +30,7 @@ export const LOG_OPERATIONS: Operations = {
       follow: Flag,
     }),
     result: v.object({ lines: v.array(LineSchema), notes: v.array(v.string()) }),
+    events: v.union([v.object({ line: LineSchema }), v.object({ warning: v.string() })]),
     handle: ({ workload, since, ...options }, { context: { clock }, programs, role, send, signal, tenant }) =>
       callAsTenant(role && tenant, workload, async () => {
         const lastMs = since === undefined ? undefined : readDuration(since)

@@ -17,6 +17,7 @@ export const LOSS_OPERATIONS: Operations = {
       'Says what a `step` would lose of a workload, and names its newest copy and backup. `on` is the node whose disks the step is about. There is no `notice` if it would lose no stored state.',
     ...DEPLOY,
     isChange: false,
+    isRead: true,
     tenants: 'confined',
     needsOneWorkload: false,
     args: v.object({ workload: Text, step: Step, on: v.optional(Text) }),

@@ -10,7 +10,8 @@ import { withSettings } from '../kinds/programs/settings/module-settings.js'
 import { requireMove, unknownScheme } from '../scheduling/migration-targets.js'
 import { forEachWorkload } from './entry/each-workload.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
-import { Amount, Base64, Count, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './entry/schemas.js'
+import { Amount, Base64, Count, Described, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './entry/schemas.js'
+import { throttle } from './entry/throttle.js'
 import { lastCopyOf, lostOf } from './last-copies.js'
 
 /** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
@@ -28,10 +29,12 @@ const Upgrade = v.object({
 /** The operations that the owner of a workload carries out, on whichever node they are called. */
 export const OWNER_OPERATIONS: Operations = {
   'fleet-migrate': operation({
-    summary: 'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`.',
+    summary:
+      'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. Events tell the progress within the fleet.',
     ...DEPLOY,
     args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
     result: ReportSchema,
+    events: Described('MigrationProgress'),
     forwarding: {
       isForOff: true,
       async request({ workload, to, ...options }, _context, owner) {
@@ -41,7 +44,7 @@ export const OWNER_OPERATIONS: Operations = {
       isPublished: ({ to }, { fleet: { disks, view }, workload }) =>
         !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
     },
-    async handle({ workload, to, epoch: _checked, ...options }, { fleet: { scheduler, targets, view }, node, signal }) {
+    async handle({ workload, to, epoch: _checked, ...options }, { emit, fleet: { scheduler, targets, view }, node, signal }) {
       requireMove(workload, node.id, to)
       const order = { ...withoutUndefined(options), signal }
       const leaving = targets.migrate(workload, to, order)
@@ -49,7 +52,7 @@ export const OWNER_OPERATIONS: Operations = {
       // Only names are accepted, so that no other node can make this one dial an address of its choice.
       if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw unknownScheme(node.id, to) ?? scheduler.unknownNode(to)
       try {
-        return v.parse(ReportSchema, await node.migrate(workload, to, order))
+        return v.parse(ReportSchema, await node.migrate(workload, to, { ...order, onProgress: throttle(emit, ({ phase }) => phase) }))
       } catch (error) {
         if (to !== 'auto' || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
         return targets.overflow(workload, order, error)

@@ -60,6 +60,7 @@ export const STATE_OPERATIONS: Operations = {
     ...INSPECT,
     args: v.object({ map: Text, strong: Flag }),
     result: v.object({ keys: Count }),
+    events: v.object({ event: v.literal('key'), key: Text, value: v.unknown() }),
     async handle({ map: name, strong }, { node, send, signal }) {
       const map = node.state.map(name)
       const entries = strong ? await map.entries({ consistency: 'strong', signal }) : map.entries()
@@ -73,6 +74,10 @@ export const STATE_OPERATIONS: Operations = {
     ...INSPECT,
     args: v.object({ map: Text }),
     result: NoResult,
+    events: v.union([
+      v.object({ event: v.literal('watching') }),
+      v.object({ event: v.picklist(['written', 'deleted']), key: Text, value: v.optional(v.unknown()), author: Text }),
+    ]),
     async handle({ map }, { node, send, signal }) {
       const changes = node.state.map(map).watch({ signal })
       await send({ event: 'watching' })

@@ -5,7 +5,7 @@ import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { asAdministrator } from '../membership/group-members.js'
 import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation, operationError } from './entry/operation.js'
-import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
+import { Amount, Base64, Count, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { holdLock } from './hold-lock.js'
 
 const LOCK_TTL_MS = 10_000
@@ -21,6 +21,10 @@ const WITH_PATHS = [`${CONTROL}live/specs/backup/`, `${CONTROL}live/backups/`]
 /** Nobody writes this key. A tenant reads it in place of a foreign one. */
 const NO_KEY = 'dwcp/none'
 
+const VERSION = { key: v.string(), revision: Count, createRevision: Count, version: Count, lease: v.number() }
+const Entry: v.GenericSchema<unknown, object> = v.pipe(v.object({ ...VERSION, value: Base64 }), v.description('entry'))
+/** A deletion has no value. */
+const Change: v.GenericSchema<unknown, object> = v.pipe(v.object({ ...VERSION, value: v.optional(Base64) }), v.description('change'))
 const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
 const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
 const StoreStatus = v.object({ revision: Count, keptRevision: v.optional(Count), storeBytes: v.optional(Count), ...Limits.entries })
@@ -32,7 +36,7 @@ export const STORE_OPERATIONS: Operations = {
     ...INSPECT,
     tenants: 'confined',
     args: v.object({ ...Keys.entries, after: v.optional(v.string()), revision: v.optional(Count) }),
-    result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Described('entry')) }),
+    result: v.object({ revision: Count, isMore: v.boolean(), entries: v.array(Entry) }),
     async handle({ after, revision, ...keys }, context) {
       const { prefix, selection } = selectionOf(keys, context)
       const { signal, tenant } = context
@@ -93,7 +97,7 @@ export const STORE_OPERATIONS: Operations = {
     ...INSPECT,
     tenants: 'confined',
     args: v.object({ ...Keys.entries, from: v.optional(Count) }),
-    result: v.object({ revision: Count, changes: v.array(Described('change')) }),
+    result: v.object({ revision: Count, changes: v.array(Change) }),
     async handle({ from, ...keys }, context) {
       const { signal } = context
       const { prefix, selection } = selectionOf(keys, context)
@@ -143,8 +147,10 @@ export const STORE_OPERATIONS: Operations = {
     summary:
       'Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held.',
     ...INSPECT,
+    isRead: false,
     args: v.object({ name: v.string(), ttlMs: v.optional(Amount, LOCK_TTL_MS) }),
     result: NoResult,
+    events: v.object({ token: Count, remainingMs: v.number() }),
     async handle({ name, ttlMs }, context) {
       await holdLock(await storeOf(context), name, ttlMs, context)
       return null
@@ -168,6 +174,7 @@ export const STORE_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: NoArguments,
     result: NoResult,
+    events: v.object({ bytes: Base64 }),
     async handle(_args, context) {
       for await (const part of (await storeOf(context)).backup({ signal: context.signal }))
         await context.send({ bytes: Buffer.from(part).toString('base64') })

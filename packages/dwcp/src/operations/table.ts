@@ -8,6 +8,7 @@ import { SNAPSHOT_PEER_OPERATIONS } from '../kinds/machines/operations/snapshot-
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from '../kinds/programs/operations/env-operations.js'
 import { OBJECT_OPERATIONS } from '../kinds/programs/operations/object-operations.js'
 import { COPY_OPERATIONS, COPY_PEER_OPERATIONS } from './copy-operations.js'
+import { DRAIN_OPERATIONS, DRAIN_PEER_OPERATIONS } from './drain-operations.js'
 import type { Operation } from './entry/operation.js'
 import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
@@ -29,6 +30,7 @@ import { WORKLOAD_OPERATIONS } from './workload-operations.js'
 export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...WORKLOAD_OPERATIONS,
+    ...DRAIN_OPERATIONS,
     ...IMAGE_OPERATIONS,
     ...IMAGE_UPGRADE_OPERATIONS,
     ...OWNER_OPERATIONS,
@@ -64,6 +66,7 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
     ...ENV_PEER_OPERATIONS,
     ...LOG_PEER_OPERATIONS,
     ...COPY_PEER_OPERATIONS,
+    ...DRAIN_PEER_OPERATIONS,
     ...GROUP_PEER_OPERATIONS,
     ...RECOVERY_PEER_OPERATIONS,
   }).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),

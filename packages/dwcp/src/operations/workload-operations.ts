@@ -9,11 +9,9 @@ import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, Status, Text } from './entry/schemas.js'
+import { throttle } from './entry/throttle.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 
-/** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
-const PROGRESS_EVERY_MS = 40
-const SPECS_WAIT_MS = 3_000
 /** How far the forecast of each link looks ahead. */
 const FORECAST_MS = 10_000
 /** How long libvirt is kept waiting for the class of a new link, which decides whether baselines are kept. */
@@ -59,7 +57,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       pid: Count,
       address: Described('Address'),
       workloads: v.array(Status),
-      off: v.array(Described('OffWorkload')),
+      off: v.array(Described('OffWorkloadStatus')),
       doors: v.optional(v.array(Described('DoorStatus'))),
       links: v.array(Described('LinkStatus')),
       flags: Described('FlagsStatus'),
@@ -143,6 +141,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), maxRounds: v.optional(Count), exceedDowntime: Flag }),
     result: Described('NodeMigrationReport'),
+    events: Described('MigrationProgress'),
     async handle({ workload, to, ...options }, { emit, fleet, node, signal }) {
       const report = await node.migrate(workload, to.includes(':') ? parseAddress(to) : to, {
         ...withoutUndefined(options),
@@ -161,6 +160,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     right: 'administer',
     args: v.object({ domain: Text, to: Text }),
     result: Described('LibvirtReport'),
+    events: v.union([v.object({ sockets: Described('LibvirtSockets') }), Described('LibvirtProgress')]),
     async handle({ domain, to }, { context: { network }, emit, fleet, node, runtime: { relay }, send, signal }) {
       if (relay === undefined)
         throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} carries no domains of libvirt: start both nodes with --libvirt-sockets`)
@@ -178,33 +178,9 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ...ADMINISTER,
     args: v.object({ workload: Text, to: Text }),
     result: Described('PrefetchReport'),
+    events: Described('MigrationProgress'),
     handle: async ({ workload, to }, { emit, node, signal }) =>
       node.prefetch(workload, to.includes(':') ? parseAddress(to) : to, { signal, onProgress: throttle(emit, ({ phase }) => phase) }),
-  }),
-
-  drain: operation({
-    summary: 'Moves all workloads and copies away. Events tell the progress.',
-    ...ADMINISTER,
-    args: v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag }),
-    result: Described('DrainReport'),
-    handle: (options, { emit, node, signal }) =>
-      node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved }) => moved.length) }),
-  }),
-
-  undrain: operation({
-    summary: 'Lets a drained node take workloads and copies again.',
-    ...ADMINISTER,
-    args: v.object({}),
-    result: v.null(),
-    async handle(_args, { context: { clock, rules }, node, signal }) {
-      // A node that has restarted without a majority knows no specs, and obeys none.
-      await unlessLate(clock, SPECS_WAIT_MS, rules.refresh('', signal))
-      signal?.throwIfAborted()
-      if (rules.isDrained())
-        throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${node.id} drains it: take "drain" out of that spec, and apply it`)
-      node.fleet.setDraining(false)
-      return null
-    },
   }),
 }
 
@@ -215,19 +191,4 @@ async function run(
 ): Promise<StartedWorkload> {
   const { module, name } = await loadProgram({ program, module: uploaded }, context)
   return context.node.run(module, withoutUndefined({ id: id ?? name, ...options, durable, onBehalfOf: context.principal }))
-}
-
-function throttle<Progress extends object>(
-  emit: (event: object) => void,
-  phaseOf: (progress: Progress) => unknown,
-): (progress: Progress) => void {
-  let phase: unknown
-  let lastMs = 0
-  return (progress) => {
-    const nowMs = performance.now()
-    if (phaseOf(progress) === phase && nowMs - lastMs < PROGRESS_EVERY_MS) return
-    phase = phaseOf(progress)
-    lastMs = nowMs
-    emit(progress)
-  }
 }

@@ -65,6 +65,7 @@ export function addTokenOperations(node: DwcpNode, options: { readonly clock?: C
       summary: 'Lists the tokens, without their secrets.',
       ...administer,
       isChange: false,
+      isRead: true,
       args: v.object({}),
       result: v.object({ tokens: v.array(v.object({ name: Name, ...Facts })) }),
       async handle(_args, { signal }) {

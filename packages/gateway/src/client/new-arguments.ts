@@ -6,6 +6,8 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run': ['env'],
   'run-durable': ['env'],
   'run-machine': ['durable', 'useDisks', 'digest', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'firmware', 'cloudInit'],
+  'drain': ['node'],
+  'undrain': ['node'],
   'image.upload': ['isDisk', 'zeroBytes'],
   'run-image': ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health', 'allow'],
   'upgrade': ['dryRun', 'env'],

@@ -10,7 +10,7 @@ import { type Operation, type OperationContext, operationError } from './operati
 const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch) })
 
 /** Carries an operation out here, unless it names another `epoch` than its workload has. @throws `ERR_OWNERSHIP_EPOCH` */
-export async function handleAsOwner(entry: Operation, args: unknown, context: OperationContext): Promise<unknown> {
+export async function handleAsOwner(entry: Operation, args: unknown, context: OperationContext<object>): Promise<unknown> {
   const { epoch, workload = '' } = entry.forwarding === undefined ? {} : v.parse(Subject, args)
   const now = context.runtime.ownership.known(workload)?.epoch
   if (epoch === undefined || epoch === now) return entry.handle(args, context)
@@ -23,7 +23,7 @@ export async function handleAsOwner(entry: Operation, args: unknown, context: Op
 export async function forwardOrHandle(
   entry: Operation,
   args: unknown,
-  { origin, ...context }: OperationContext & { readonly origin: Origin },
+  { origin, ...context }: OperationContext<object> & { readonly origin: Origin },
 ): Promise<unknown> {
   const { forwarding } = entry
   if (forwarding === undefined) return entry.handle(args, context)
@@ -44,7 +44,9 @@ export async function forwardOrHandle(
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
     const added = newArgumentsFor(owner, entry, args, context)
-    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined(guard), ...origin }, signal)
+    const isFollowed = context.isFollowed && entry.events !== undefined && fleet.view.supports(owner, 'followed-calls')
+    const onEvent = isFollowed ? context.emit : undefined
+    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined(guard), ...origin }, signal, onEvent)
     if (!v.is(entry.preview !== undefined && isDryRun(args) ? DryRunSchema : entry.result, result))
       throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
   }

@@ -18,15 +18,24 @@ export interface OperationParts {
   readonly programs: ProgramParts
 }
 
-/** What an operation can use while it runs. */
-export interface OperationContext extends OperationParts, OperationCall {}
+/** What an operation can use while it runs. It can send only the events that its entry declares. */
+export interface OperationContext<Event = never> extends OperationParts, Omit<OperationCall, 'emit' | 'send'> {
+  /** Sends a progress event, which is dropped while the caller does not read. */
+  readonly emit: (event: Event) => void
+  /** Sends an event that must not be dropped, and waits while the caller does not read. */
+  readonly send: (event: Event) => Promise<void>
+  /** Whether the caller takes events. Only then do other nodes send theirs. */
+  readonly isFollowed: boolean
+}
 
 /** An entry of the table. */
-export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedOperation<Args, Result>, 'handle' | 'preview'> {
+export interface Operation<Args = unknown, Result = unknown, Event = object>
+  extends Omit<AddedOperation<Args, Result>, 'events' | 'handle' | 'preview'> {
   /** The names that a call has refused in its result, and not with an error. If there are any, it is recorded as failed. */
   refusedIn?(result: Result): readonly string[] | undefined
   readonly args: v.GenericSchema<unknown, Args>
   readonly result: v.GenericSchema<unknown, Result>
+  readonly events?: v.GenericSchema<unknown, Event>
   /** Present if the owner of the argument `workload` carries it out. */
   readonly forwarding?: {
     /** What the owner must understand, if that is more than the orders of 3.0.0. */
@@ -43,22 +52,22 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
     isPublished?(result: Result, context: OperationContext & { readonly owner: NodeId; readonly workload: WorkloadId }): boolean
   }
   preview?(args: Args, context: OperationContext): ReturnType<NonNullable<AddedOperation['preview']>>
-  handle(args: Args, context: OperationContext): Promise<ReadonlyResult<Result>>
+  handle(args: Args, context: OperationContext<NoInfer<Event>>): Promise<ReadonlyResult<Result>>
 }
 
 export type Operations = Readonly<Record<string, Operation>>
 
-type Access = Pick<Operation, 'right' | 'role'> & { readonly isChange?: false }
+type Access = Pick<Operation, 'right' | 'role'> & { readonly isChange?: false; readonly isRead?: boolean }
 
 // Who may call an operation: the right that a peer needs, and the least role of a caller from afar.
 export const VIEW: Access = { right: 'view', role: 'viewer' }
 export const DEPLOY: Access = { right: 'deploy', role: 'deployer' }
 export const ADMINISTER: Access = { right: 'administer', role: 'admin' }
 /** Only an administrator may see what it gives, but it changes nothing that the audit log would record. */
-export const INSPECT: Access = { ...ADMINISTER, isChange: false }
+export const INSPECT: Access = { ...ADMINISTER, isChange: false, isRead: true }
 
 /** Has the compiler check a handler against its schemas. An operation refuses the name of a spec, unless it says that it can take one. */
-export function operation<Args, Result>(entry: Operation<Args, Result>): Operation {
+export function operation<Args, Result, Event extends object = never>(entry: Operation<Args, Result, Event>): Operation {
   return withDryRun({ needsOneWorkload: true, ...entry })
 }
 

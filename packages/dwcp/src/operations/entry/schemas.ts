@@ -20,10 +20,14 @@ export const NoArguments: v.GenericSchema<unknown, object> = v.object({})
 export const NoResult: v.GenericSchema<null> = v.null()
 /** An object whose fields the reference of the SDK describes. */
 export const Described = (type: string): v.GenericSchema<unknown, object> => v.pipe(v.object({}), v.description(type))
+/** A later version may add values, so any text passes. */
+export const StatusName: v.GenericSchema<string> = v.pipe(Text, v.description('WorkloadStatusName'))
+export const StateName: v.GenericSchema<string> = v.pipe(Text, v.description('WorkloadState'))
+export const ReadProgress: v.GenericSchema<{ readonly readBytes: number }> = v.object({ readBytes: Count })
 const STATUS = {
   id: Text,
-  status: v.optional(Text),
-  state: Text,
+  status: v.optional(StatusName),
+  state: StateName,
   epoch: Count,
   owner: v.optional(Text),
   durable: v.optional(Described('DurableStatus')),

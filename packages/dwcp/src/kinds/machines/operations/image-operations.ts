@@ -1,10 +1,9 @@
-import { withoutUndefined } from '@dwcp/base'
+import { MAX_ZERO_BYTES, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Amount, Base64, Count, EnvValues, Flag, Placement, Status, Text } from '../../../operations/entry/schemas.js'
 import { MAX_DISK_IMAGE_BYTES } from '../../image-file.js'
-import { MAX_ZERO_BYTES } from '../../image-upgrade.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 
 export const Digest: v.GenericSchema<string> = v.pipe(

@@ -5,7 +5,7 @@ import { ImageSchema } from '../../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../../limits.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
-import { Count, Described, EnvValues, Flag, Status, Text } from '../../../operations/entry/schemas.js'
+import { Count, Described, EnvValues, Flag, StateName, Status, StatusName, Text } from '../../../operations/entry/schemas.js'
 import type { WorkloadStatus } from '../../../workloads/workload-status.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { SHUTDOWN_MS } from '../wanted/wanted-machine.js'
@@ -22,7 +22,13 @@ const Upgrade = v.object({
   health: Health,
   timeoutMs: v.optional(Timeout),
 })
-const Upgraded = v.object({ id: Text, status: v.optional(Text), state: Text, epoch: Count, image: v.optional(Described('ImageStatus')) })
+const Upgraded = v.object({
+  id: Text,
+  status: v.optional(StatusName),
+  state: StateName,
+  epoch: Count,
+  image: v.optional(Described('ImageStatus')),
+})
 /** The image travels as it does for a start, but needs no room. */
 const LAUNCH = { needs: { demand: { cpuMilli: 0, memoryBytes: 0 }, nodeLabels: {}, kind: MACHINE_KIND }, fields: {} } as const
 

@@ -73,6 +73,7 @@ export const ORDER_OPERATIONS: Operations = {
     summary:
       'Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first.',
     isChange: false,
+    isRead: true,
     args: v.object({ workload: Text, from: v.optional(Count), waitMs: v.optional(v.pipe(Amount, v.maxValue(MAX_WAIT_MS)), 0) }),
     result: v.object({ data: Base64, position: Count, next: Count }),
     handle: (args, context) => orderOf('console.read', args.workload, context)(args, context.signal),
@@ -98,7 +99,7 @@ function order<Args extends { readonly workload: WorkloadId }>(
     wanted,
     ...entry
   }: Pick<Operation<Args>, 'summary' | 'args' | 'result'> &
-    Partial<Operation<Args>> & {
+    Partial<Operation<Args, unknown, never>> & {
       readonly isForTenants?: boolean
       /** What is stored and brought about instead, if the driver lets its node take the steps. */
       readonly wanted?: (args: NoInfer<Args>) => Extract<WantedOrder, { to: 'reboot' | 'grow' }>

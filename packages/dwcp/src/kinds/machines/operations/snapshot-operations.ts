@@ -7,7 +7,7 @@ import { groupBy } from '../../../group-by.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
-import { Count, Flag, Text } from '../../../operations/entry/schemas.js'
+import { Count, Flag, ReadProgress, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { stepOn } from './snapshot-steps.js'
@@ -40,6 +40,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     tenants: 'confined',
     args: v.object({ workload: Text, name: v.optional(SnapshotName), description: v.optional(v.pipe(v.string(), v.maxLength(256))) }),
     result: v.object({ ...Listed.entries, notes: Notes }),
+    events: ReadProgress,
     handle: ({ description, name, workload }, context) =>
       confined(workload, context, () => take({ workload, description, name: name ?? nameOfTime(context.context.clock.nowMs()) }, context)),
   }),
@@ -67,6 +68,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     audited: ['workload', 'name', 'on'],
     args: Chosen,
     result: v.object({ node: Text, time: Text, isRunning: v.boolean(), notes: Notes }),
+    events: ReadProgress,
     preview: (args, context) =>
       confined(args.workload, context, async () => {
         const { machine, snapshot } = await planRestore(args, context)
@@ -77,7 +79,8 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       confined(args.workload, context, async () => {
         const { name, workload } = args
         const { machine, snapshot } = await planRestore(args, context)
-        const { isRunning = false, notes } = await stepOn(machine.node, { step: 'restore', workload, name, from: snapshot.node }, context)
+        const order = { step: 'restore', workload, name, from: snapshot.node } as const
+        const { isRunning = false, notes } = await stepOn(machine.node, order, context, context.emit)
         if (!machine.isOff && !isRunning)
           throw snapshotError(workload, 'not-started', notes.at(-1) ?? `${workload} has its disks, but is off`)
         const foreign = snapshot.isOfFormerDisks ? [`that was ${snapshotInWords(snapshot)}`] : []
@@ -109,6 +112,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       ports: v.optional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(64))), v.maxLength(32))),
     }),
     result: v.object({ node: Text, isRunning: v.boolean(), notes: Notes }),
+    events: ReadProgress,
     async handle({ as, name, on, ports, workload }, context) {
       const snapshot = name === undefined ? undefined : await findSnapshot({ workload, name, on }, context)
       // The machine's node has its definition. A snapshot outlives that node.
@@ -117,7 +121,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
         (error: unknown) => snapshot?.node ?? Promise.reject(error),
       )
       const order = { step: 'clone', workload, as, name, ports, from: snapshot?.node ?? node } as const
-      const { isRunning = false, notes } = await stepOn(node, order, context)
+      const { isRunning = false, notes } = await stepOn(node, order, context, context.emit)
       return { node, isRunning, notes }
     },
   }),
@@ -201,7 +205,7 @@ async function remove(
 
 async function take(
   { description, name, workload }: { readonly workload: WorkloadId; readonly name: string; readonly description: string | undefined },
-  context: OperationContext,
+  context: OperationContext<{ readBytes: number }>,
 ): Promise<v.InferOutput<typeof Listed> & { readonly notes: readonly string[] }> {
   const { identity, node: from } = await findMachine(workload, context)
   const { snapshots } = await surveySnapshots(workload, context)
@@ -224,7 +228,7 @@ async function take(
   // Orders that come together have all passed the count above, so the node counts again in their turns.
   const mostThere = most - snapshots.filter(({ holders }) => !holders.includes(node)).length
   const order = { step: 'take', workload, from, name, identity, description, parent: parent?.name, most: mostThere } as const
-  const { notes } = await stepOn(node, order, context).catch((cause: unknown) => {
+  const { notes } = await stepOn(node, order, context, context.emit).catch((cause: unknown) => {
     // The causes speak of "it", and a silent node may have finished.
     if (!isDwcpError(cause) || context.signal.aborted || cause.code === 'ERR_CORE_NO_ANSWER') throw cause
     throw new DwcpError(cause.code, `no snapshot of ${workload} was taken: ${cause.message}`, { cause, details: { workload, node } })

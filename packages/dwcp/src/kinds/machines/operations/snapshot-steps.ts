@@ -103,9 +103,14 @@ export const SNAPSHOT_PEER_OPERATIONS: Operations = {
   }),
 }
 
-/** Has a node carry a step out, and emits its progress. */
-export async function stepOn(node: NodeId, order: Step, call: OperationContext): Promise<Outcome> {
-  const { context, emit, fleet, principal, signal } = call
+/** Has a node carry a step out, and gives its progress to `emit`. */
+export async function stepOn(
+  node: NodeId,
+  order: Step,
+  call: OperationContext,
+  emit?: (progress: { readBytes: number }) => void,
+): Promise<Outcome> {
+  const { context, fleet, principal, signal } = call
   const { workload } = order
   for (const one of [node, ...('from' in order ? [order.from] : [])])
     if (one !== call.node.id && !fleet.view.supports(one, 'snapshots')) {
@@ -121,7 +126,7 @@ export async function stepOn(node: NodeId, order: Step, call: OperationContext):
       await sleep(context.clock, PROGRESS_MS, done.signal)
       const ask = (): Promise<unknown> => fleet.calls.call(node, { kind: 'snapshot-progress', ticket }, done.signal).catch(() => undefined)
       const readBytes = isHere ? underWay.get(ticket)?.readBytes : await ask()
-      if (v.is(Count, readBytes) && readBytes > 0 && !done.signal.aborted) emit({ readBytes })
+      if (v.is(Count, readBytes) && readBytes > 0 && !done.signal.aborted) emit?.({ readBytes })
     }
   }
   follow().catch(() => undefined)

@@ -89,6 +89,7 @@ export const ENV_OPERATIONS: Operations = {
     summary: 'Lists the names of the settings and secrets of a workload. It gives no values.',
     ...ACCESS,
     isChange: false,
+    isRead: true,
     args: v.object({ workload: Name }),
     result: Report,
     handle: ({ workload }, context) => confined(workload, context, async () => (await look(workload, context)).report),
@@ -158,7 +159,14 @@ async function tellClass(workload: WorkloadId, change: EnvChange, context: Opera
   // Repeats until the workload has settled, at most MAX_ATTEMPTS times.
   for (let attempt = 1; ; attempt++) {
     try {
-      return v.parse(RunningEnvSchema, await forwardOrHandle(GIVE_ENV, { workload, ...change }, { ...context, origin }))
+      return v.parse(
+        RunningEnvSchema,
+        await forwardOrHandle(
+          GIVE_ENV,
+          { workload, ...change },
+          { ...context, origin, emit: () => undefined, send: async () => undefined },
+        ),
+      )
     } catch (error) {
       if (!isDwcpError(error, 'ERR_WORKLOAD_MOVED') || attempt === MAX_ATTEMPTS) throw error
     }

@@ -21,7 +21,11 @@ const running = new WeakMap<object, Set<{ readonly tenant: string | undefined }>
  * Sends the objects of a class as events. Each shard's owner gives a checkpoint as for a backup, and this node reads its own copy of
  * that. So the workload neither runs nor waits for the caller, and its owner need not know the operation.
  */
-export async function exportObjects(workload: WorkloadId, prefix: string, call: OperationContext): Promise<{ readonly count: number }> {
+export async function exportObjects(
+  workload: WorkloadId,
+  prefix: string,
+  call: OperationContext<{ text: string }>,
+): Promise<{ readonly count: number }> {
   using _slot = takeSlot(call)
   using ending = new LinkedAbort(call.signal, call.context.closing)
   const context = { ...call, signal: ending.signal }

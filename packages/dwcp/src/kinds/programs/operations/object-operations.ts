@@ -65,6 +65,7 @@ export const OBJECT_OPERATIONS: Operations = {
     tenants: 'confined',
     args: v.object({ workload: Text, prefix: v.optional(NamePart, '') }),
     result: v.object({ count: Count }),
+    events: v.object({ text: v.string() }),
     handle: ({ workload, prefix }, context) =>
       callAsTenant(context.role && context.tenant, workload, () => exportObjects(workload, prefix, context)),
   }),

@@ -1,0 +1,74 @@
+// The built @dwcp/client on each runtime that this host has. Bun and Deno are used if they are on the PATH.
+import { execFile, spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import { startNode } from '@dwcp/core'
+import { manage } from '@dwcp/core/manage'
+import { addTokenOperations, serveApi } from '@dwcp/gateway'
+import { reservePort } from '@dwcp/sim'
+import { beforeAll, expect, test } from 'vitest'
+import { hasChromium, launchChromium } from './chromium.ts'
+
+const distOf = (folder: string): string => join(import.meta.dirname, '..', '..', folder, 'dist')
+const home = mkdtempSync(join(tmpdir(), 'dwcp-runtimes-'))
+const DIGEST = createHash('sha256').update('image').digest('hex')
+const EXPECTED = ['running', 'state', 'ERR_CORE_OPERATION', 'ERR_CLIENT_UNREACHABLE', DIGEST]
+let programOf: (entry: string, name: string) => string
+let url: string
+
+beforeAll(async () => {
+  const node = await startNode({ id: 'a', dataDirectory: join(home, 'a'), plaintext: true, group: { members: ['a'] } })
+  addTokenOperations(node)
+  const api = await serveApi(node)
+  const { token } = await manage(node).call('token.create', { name: 'ci', role: 'deployer' })
+  const dead = `http://127.0.0.1:${await reservePort()}`
+  url = api.url
+  // This node runs no machines, so it refuses the upload, of which only the digest is looked at.
+  programOf = (entry, name) => `(async () => {
+    const { connect } = await import('${entry}')
+    let body
+    const fleet = connect({ urls: ['${dead}', '${url}'], token: '${token}', fetch: (url, init) => ((body = init.body), fetch(url, init)) })
+    const seen = [await (await fleet.programs.create({ name: '${name}', program: 'kv' })).waitFor('running')]
+    for await (const { kind } of fleet.events()) if (seen.push(kind)) break
+    await fleet.call('fleet', { colour: 1 }).catch(({ code }) => seen.push(code))
+    await connect({ urls: '${dead}' }).programs.get('${name}').end().catch(({ code }) => seen.push(code))
+    await fleet.upload(new Blob(['image'])).catch(() => seen.push(JSON.parse(body).digest))
+    await fleet.close()
+    return seen
+  })()`
+  return async () => {
+    await api.close()
+    await node.close()
+    rmSync(home, { recursive: true, force: true })
+  }
+})
+
+test('with its one dependency it has less than 1 MB', () => {
+  const files = ['client', 'interface'].flatMap((one) => readdirSync(distOf(one)).map((name) => join(distOf(one), name)))
+  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(900_000)
+})
+
+for (const [command = '', ...flags] of [['node'], ['bun', '--no-install'], ['deno', 'run', '--allow-read', '--allow-net=127.0.0.1']])
+  test.skipIf(spawnSync(command, ['--version']).status !== 0)(`it manages a fleet on ${command}`, async () => {
+    const file = join(home, `${command}.mjs`)
+    writeFileSync(file, `console.log(JSON.stringify(await ${programOf(pathToFileURL(join(distOf('client'), 'index.js')).href, command)}))`)
+    const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
+    const { stdout } = await promisify(execFile)(command, [...flags, file], { cwd: join(distOf('client'), '..'), env })
+    expect(JSON.parse(stdout)).toEqual(EXPECTED)
+  })
+
+test.skipIf(!hasChromium)('it manages a fleet from a page at the origin of the API, without a bundler', async () => {
+  await using browser = await launchChromium()
+  const page = await browser.newPage()
+  const body = '<script type="importmap">{ "imports": { "@dwcp/interface": "/files/interface/index.js" } }</script>'
+  await page.route(`${url}/files/**`, (route) => {
+    const [folder = '', file] = new URL(route.request().url()).pathname.split('/').slice(2)
+    return route.fulfill(file === undefined ? { body, contentType: 'text/html' } : { path: join(distOf(folder), file) })
+  })
+  await page.goto(`${url}/files/page`)
+  expect(await page.evaluate(programOf('/files/client/index.js', 'page'))).toEqual(EXPECTED)
+})

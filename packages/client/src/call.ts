@@ -1,0 +1,86 @@
+import { LinkedAbort, unlessAborted } from '@dwcp/base'
+import type { DryRun } from './described.js'
+import { checkOptions, refusal, uniformError } from './errors.js'
+import { type Operations, type PreviewedOperation, READS } from './operations.js'
+
+/** The name of an operation. */
+export type OperationName = keyof Operations
+/** The arguments of an operation. */
+export type ArgsOf<Name extends OperationName> = Operations[Name]['args']
+/** The result of an operation. */
+export type ResultOf<Name extends OperationName> = Operations[Name]['result']
+/** The events of an operation, or `never` if it sends none. */
+export type EventOf<Name extends OperationName> = Operations[Name]['event']
+
+/** What each call takes. */
+export interface Cancellable {
+  /** Tells the node to give up, and rejects at once with its reason. It may be too late to stop an order. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The options of a call by name. */
+export interface CallOptions<Event> extends Cancellable {
+  /** Gets the events. Progress may be dropped, and any other event waits for the promise that this returns. If it throws, the call is cancelled. */
+  readonly onEvent?: ((event: Event) => unknown) | undefined
+}
+
+/** Calls any operation by its name. An application adds the types of its own operations to the interface `Operations`. */
+export interface Call {
+  /** Says what the operation would destroy. */
+  <Name extends PreviewedOperation>(
+    name: Name,
+    args: Omit<ArgsOf<Name>, 'dryRun'> & { readonly dryRun: true },
+    options?: Cancellable,
+  ): Promise<DryRun>
+  <Name extends OperationName>(
+    name: Name,
+    ...rest: Record<string, never> extends ArgsOf<Name>
+      ? [args?: ArgsOf<Name>, options?: CallOptions<EventOf<Name>>]
+      : [args: ArgsOf<Name>, options?: CallOptions<EventOf<Name>>]
+  ): Promise<ResultOf<Name>>
+}
+
+/** Has a node carry out an operation whose arguments are in `json`. The node must refuse those that it does not know. */
+export type Transport = (
+  name: string,
+  json: string,
+  options: { readonly signal: AbortSignal; readonly onEvent: ((event: unknown) => Promise<void>) | undefined; readonly isRead: boolean },
+) => Promise<unknown>
+
+/** Follows these signals, each of which any number of calls may share. @throws the reason of one that has aborted. */
+export function linkedTo(...signals: readonly (AbortSignal | undefined)[]): LinkedAbort {
+  for (const signal of signals.filter((one) => one !== undefined)) {
+    if (typeof signal?.throwIfAborted !== 'function') throw refusal('"signal" must be an AbortSignal')
+    signal.throwIfAborted()
+    // Node warns of more than ten listeners on one signal.
+    if (signal instanceof AbortSignal) globalThis.process?.getBuiltinModule?.('node:events').setMaxListeners(0, signal)
+  }
+  return new LinkedAbort(...signals)
+}
+
+/** Makes calls that behave alike on each transport. They end when `closing` aborts. */
+export function callsOver(transport: Transport, closing: AbortSignal): Call {
+  return async (name: string, args: object = {}, options: CallOptions<never> = {}): Promise<ReturnType<typeof JSON.parse>> => {
+    checkOptions('call', options, ['signal', 'onEvent'])
+    // JSON would leave a function out, and so hide a misspelt `onProgress`.
+    const json = JSON.stringify(args, (key, value) => {
+      if (typeof value === 'function') throw refusal(`"${name}" takes no function as "${key}"`)
+      return value
+    })
+    using abort = linkedTo(closing, options.signal)
+    const { signal } = abort
+    let isPending = true
+    const { onEvent: listener } = options
+    const onEvent = async (event: unknown): Promise<void> => {
+      try {
+        if (listener && isPending) await Reflect.apply(listener, undefined, [event])
+      } catch (error) {
+        abort.abort(error)
+      }
+    }
+    const isRead = READS.includes(name)
+    return await unlessAborted(signal, transport(name, json, { signal, onEvent: listener && onEvent, isRead }))
+      .catch((error: unknown) => Promise.reject(signal.aborted ? signal.reason : uniformError(error)))
+      .finally(() => (isPending = false))
+  }
+}

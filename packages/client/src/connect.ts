@@ -1,0 +1,56 @@
+import { type ApiAccess, openApi } from './api.js'
+import { callOperation, type WorkloadCalls, workloadCalls } from './api-calls.js'
+import { linkedTo } from './call.js'
+import { checkOptions, checkTimeout, noAnswer } from './errors.js'
+import { type FleetClient, fleetClientOver } from './fleet-client.js'
+
+/** Where the HTTP API of a fleet is, and how it is called. */
+export interface ConnectOptions extends ApiAccess {
+  /** The APIs of one or more members of a group. The client stays with the first that answers, until that one fails. */
+  readonly urls: string | readonly string[]
+}
+
+/** A client over HTTP, which can also call workloads. */
+export interface HttpFleetClient extends FleetClient, WorkloadCalls {}
+
+const TIMEOUT_MS = 30_000
+
+/**
+ * Makes a client of a fleet's HTTP API. Nothing is sent before the first call. A read, or a call that has provably reached no node, is
+ * tried at each URL and twice more, and then fails with `ERR_CLIENT_UNREACHABLE`. Any other call without an answer is never repeated, and
+ * fails with `ERR_CLIENT_OUTCOME_UNKNOWN`.
+ *
+ * @example
+ * ```ts
+ * import { connect } from '@dwcp/client'
+ * await using fleet = connect({ urls: ['https://east.example:7480', 'https://west.example:7480'], token: process.env['DWCP_TOKEN'] })
+ * await fleet.machines.get('db').migrate('west', { onProgress: ({ phase }) => console.log(phase) })
+ * ```
+ * @throws `ERR_CORE_OPERATION` for an option; RangeError for a URL, also if the token would leave this machine without TLS.
+ */
+export function connect(options: ConnectOptions): HttpFleetClient {
+  checkOptions('connect', options, ['urls', 'token', 'fetch', 'timeoutMs'])
+  const { urls, timeoutMs = TIMEOUT_MS, ...access } = options
+  checkTimeout(timeoutMs)
+  const api = openApi([urls].flat(), { ...access, timeoutMs, repeats: true, failure: noAnswer })
+  const calls = workloadCalls(api)
+  const closing = new AbortController()
+  return {
+    ...fleetClientOver((name, json, given) => callOperation(api, `strict/${encodeURIComponent(name)}`, json, given), closing),
+    async request(workload, payload, given = {}) {
+      checkOptions('request', given, ['signal', 'idempotencyKey'])
+      using abort = linkedTo(closing.signal, given.signal)
+      return await calls.request(workload, payload, { ...given, signal: abort.signal })
+    },
+    async invoke(workload, method, args, given = {}) {
+      checkOptions('invoke', given, ['signal', 'idempotencyKey', 'object'])
+      using abort = linkedTo(closing.signal, given.signal)
+      return await calls.invoke(workload, method, args, { ...given, signal: abort.signal })
+    },
+    async *follow(workload, feed, given = {}) {
+      checkOptions('follow', given, ['signal', 'object', 'from'])
+      using abort = linkedTo(closing.signal, given.signal)
+      yield* calls.follow(workload, feed, { ...given, signal: abort.signal })
+    },
+  }
+}

@@ -1,0 +1,59 @@
+import { asError, codeOf, similarWord } from '@dwcp/base'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
+import type { NodeErrorCode } from './described.js'
+
+/** The code of each error that a client throws. A node of a later version may have further ones. */
+export type FleetErrorCode =
+  | NodeErrorCode
+  | 'ERR_CLIENT_CLOSED'
+  | 'ERR_CLIENT_OUTCOME_UNKNOWN'
+  | 'ERR_CLIENT_TIMEOUT'
+  | 'ERR_CLIENT_UNREACHABLE'
+
+/** Whether `value` is an error of a client, and has `code` if that is given. Unlike with `isDwcpError`, a misspelt code does not compile. */
+export function isFleetError<Code extends FleetErrorCode = FleetErrorCode>(value: unknown, code?: Code): value is DwcpError<Code> {
+  return isDwcpError(value, code)
+}
+
+/** The error for a call that has got no answer. */
+export function noAnswer(message: string, cause: unknown, isOutcomeUnknown: boolean): DwcpError {
+  if (!isOutcomeUnknown) return new DwcpError('ERR_CLIENT_UNREACHABLE', message, { cause, retryable: true })
+  return new DwcpError('ERR_CLIENT_OUTCOME_UNKNOWN', `${message}. The call may have been carried out`, { cause })
+}
+
+/** Whether the node that was called has given the call up because it is closing, which says nothing of the outcome. */
+export const isClosing = (error: unknown): boolean =>
+  isDwcpError(error, 'ERR_GATEWAY_BUSY') || (isDwcpError(error, 'ERR_CORE_CLOSED') && error.details['node'] === undefined)
+
+export const refusal = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', `${message}. Nothing was done`)
+
+/** @throws `ERR_CORE_OPERATION` for an option that is not `known`. */
+export function checkOptions(owner: string, options: object, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null) throw refusal(`the options of ${owner} must be an object`)
+  const unknown = Object.keys(options).find((key) => !known.includes(key))
+  if (unknown === undefined) return
+  const meant = similarWord(unknown, known)
+  throw refusal(`${owner} has no option "${unknown}": ${meant === undefined ? `it takes ${known.join(', ')}` : `write "${meant}"`}`)
+}
+
+/** @throws `ERR_CORE_OPERATION` for a time that no timer takes. */
+export function checkTimeout(timeoutMs: number | undefined): void {
+  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < 2 ** 31))
+    throw refusal(`"timeoutMs" must be a number above 0 and below ${2 ** 31}`)
+}
+
+/** The codes under which a wrong call arrives. They differ by the transport, and the released ones must stay. */
+const WRONG_CALL = /^ERR_(CLI_(CONTROL|USAGE)|CORE_(ADDRESS|FILE)|GATEWAY_(NOT_FOUND|REQUEST))$/
+
+/** Gives a node's error the code that it has on all transports. */
+export function uniformError(error: unknown): DwcpError {
+  const { message, name } = asError(error)
+  const isRefusal = name === 'TypeError' || name === 'RangeError'
+  const { details, retryable } = isDwcpError(error) ? error : { details: isRefusal ? { reason: 'bad-argument' } : {}, retryable: false }
+  const reason = 'reason' in details ? details.reason : undefined
+  let code = codeOf(error)
+  if (code === 'ERR_CLI_NO_NODE') code = 'ERR_CORE_UNREACHABLE'
+  else if (WRONG_CALL.test(code) || reason === 'bad-argument')
+    code = reason === 'already-there' || reason === 'unknown-node' ? 'ERR_CORE_ADDRESS' : 'ERR_CORE_OPERATION'
+  return isDwcpError(error) && error.code === code ? error : new DwcpError(code, message, { cause: error, details, retryable })
+}

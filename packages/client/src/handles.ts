@@ -1,0 +1,123 @@
+import { fromBase64, toBase64 } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import type { ArgsOf, Call, Cancellable, OperationName, ResultOf } from './call.js'
+import { checkOptions, refusal } from './errors.js'
+import { type FleetState, stateOf } from './fleet-state.js'
+import { waitForStatus } from './follow-fleet.js'
+import type { FleetNode, Machine, MachineOptions, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
+import { upload } from './upload.js'
+
+/** Calls an operation with what a handle gives and with its caller's options. The node refuses those that it does not know. */
+async function order<Name extends OperationName>(
+  call: Call,
+  name: Name,
+  given: Partial<ArgsOf<Name>>,
+  options: Cancellable & { readonly onProgress?: unknown } = {},
+): Promise<ResultOf<Name>> {
+  if (typeof options !== 'object' || options === null) throw refusal(`the options of "${name}" must be an object`)
+  const { signal, onProgress, ...args } = options
+  const taken = Object.keys(args).find((key) => key in given)
+  if (taken !== undefined) throw refusal(`"${taken}" is no option here, since the handle gives it`)
+  return Reflect.apply(call, undefined, [name, { ...args, ...given }, { signal, onEvent: onProgress }])
+}
+
+export async function readState(call: Call, options: Cancellable = {}): Promise<FleetState> {
+  checkOptions('a listing', options, ['signal'])
+  return stateOf(await call('fleet', {}, options))
+}
+
+export function workloadNamed(call: Call, workload: string): Workload {
+  const info: Workload['info'] = async (options) => {
+    const found = (await readState(call, options)).workloads.find(({ id }) => id === workload)
+    if (found !== undefined) return found
+    throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `the fleet has no workload ${workload}`, { details: { workload, reason: 'missing' } })
+  }
+  return {
+    name: workload,
+    info,
+    status: async (options) => (await info(options)).status,
+    waitFor: (status, options) => waitForStatus(call, workload, status, options),
+    migrate: (to, options) => order(call, 'fleet-migrate', { workload, to }, options),
+    stop: (options) => order(call, 'stop', { workload }, options),
+    start: (options) => order(call, 'start', { workload }, options),
+    end: (options) => order(call, 'end', { workload }, options),
+  }
+}
+
+export function programNamed(call: Call, workload: string): Program {
+  return {
+    ...workloadNamed(call, workload),
+    upgrade: async (module, options) => order(call, 'upgrade', { workload, module: toBase64(module) }, options),
+    revert: (options) => order(call, 'revert', { workload }, options),
+    revive: (options) => order(call, 'revive', { workload }, options),
+  }
+}
+
+export async function createProgram(call: Call, { name, module, durable = false, ...options }: ProgramOptions): Promise<Program> {
+  if (typeof name !== 'string') throw refusal('a program needs a "name"')
+  if (typeof durable !== 'boolean') checkOptions('durable', durable, ['replicas', 'takeOverMs', 'whenFewer'])
+  const given = { ...(durable !== true && durable), id: name, module: module && toBase64(module) }
+  await order(call, durable ? 'run-durable' : 'run', given, options)
+  return programNamed(call, name)
+}
+
+export function machineNamed(call: Call, workload: string): Machine {
+  const snapshotNamed = (name: string): Snapshot => ({
+    name,
+    restore: (options) => order(call, 'snapshot.restore', { workload, name }, options),
+    clone: async (as, options) => ({
+      ...(await order(call, 'snapshot.clone', { workload, name, as }, options)),
+      ...machineNamed(call, as),
+    }),
+    delete: (options) => order(call, 'snapshot.delete', { workload, name }, options),
+  })
+  return {
+    ...workloadNamed(call, workload),
+    pause: (options) => order(call, 'pause', { workload }, options),
+    resume: (options) => order(call, 'resume', { workload }, options),
+    reboot: (options) => order(call, 'reboot', { workload }, options),
+    growDisk: (sizeBytes, options) => order(call, 'grow-disk', { workload, sizeBytes }, options),
+    deleteDisks: (options) => order(call, 'delete-disks', { workload }, options),
+    async readConsole(options) {
+      const output = await order(call, 'console.read', { workload }, options)
+      return { ...output, data: fromBase64(output.data) }
+    },
+    typeOnConsole: async (data, options) =>
+      order(call, 'console.type', { workload, data: toBase64(typeof data === 'string' ? new TextEncoder().encode(data) : data) }, options),
+    snapshots: {
+      async take(name, options) {
+        const taken = await order(call, 'snapshot.take', { workload, name }, options)
+        return { ...taken, ...snapshotNamed(taken.name) }
+      },
+      list: (options) => order(call, 'snapshot.list', { workload }, options),
+      get: snapshotNamed,
+    },
+  }
+}
+
+export async function createMachine(call: Call, { name, diskImage, ...options }: MachineOptions): Promise<Machine> {
+  const digest = diskImage === undefined ? undefined : await upload(call, diskImage, { isDisk: true, signal: options.signal })
+  const { id } = await order(call, 'run-machine', { machine: name, digest }, options)
+  return machineNamed(call, id)
+}
+
+export function nodeNamed(call: Call, node: string): FleetNode {
+  // Without a name, the operations would drain the node that is called.
+  if (typeof node !== 'string') throw refusal('a node needs a name')
+  const memberIn = ({ nodes }: FleetState): FleetState['nodes'][number] => {
+    const found = nodes.find(({ id }) => id === node)
+    if (found !== undefined) return found
+    throw new DwcpError('ERR_CORE_UNKNOWN_NODE', `the fleet has no node named ${node}`, { details: { node, reason: 'unknown-node' } })
+  }
+  return {
+    name: node,
+    info: async (options) => memberIn(await readState(call, options)),
+    async workloads(options) {
+      const state = await readState(call, options)
+      const { id } = memberIn(state)
+      return state.workloads.filter((one) => one.node === id)
+    },
+    drain: (options) => order(call, 'drain', { node }, options),
+    undrain: (options) => order(call, 'undrain', { node }, options),
+  }
+}

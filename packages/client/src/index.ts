@@ -1,0 +1,42 @@
+export type { ApiAccess } from './api.js'
+export type { ApiWorkloadOptions, WorkloadCalls } from './api-calls.js'
+export type { ArgsOf, Call, CallOptions, Cancellable, EventOf, OperationName, ResultOf } from './call.js'
+export { type ConnectOptions, connect, type HttpFleetClient } from './connect.js'
+export type {
+  Address,
+  ConfigurationState,
+  DiskStatus,
+  DoorStatus,
+  DrainProgress,
+  DrainReport,
+  DryRun,
+  DurableStatus,
+  FlagOrder,
+  FlagsStatus,
+  FleetLinkStatus,
+  FleetMember,
+  FleetWorkload,
+  ImageStatus,
+  LibvirtProgress,
+  LibvirtReport,
+  LibvirtSockets,
+  LinkStatus,
+  MigrationProgress,
+  NodeMigrationReport,
+  OffWorkloadStatus,
+  PrefetchReport,
+  RelayedLink,
+  TrustList,
+  UnreachablePair,
+  UpgradeReport,
+  WorkloadState,
+  WorkloadStatusName,
+} from './described.js'
+export { type FleetErrorCode, isFleetError } from './errors.js'
+export type { FleetEvent } from './fleet-changes.js'
+export type { FleetClient } from './fleet-client.js'
+export type { FleetProblem, FleetState, WorkloadInfo } from './fleet-state.js'
+export type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
+export type { FleetNode, Machine, MachineOptions, OptionsOf, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
+export type { Operations, PreviewedOperation } from './operations.js'
+export type { ImageSource, UploadOptions } from './upload.js'

@@ -1,0 +1,107 @@
+import { unlessLate, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type NodeId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { FleetRequest } from '../fleet/fleet-messages.js'
+import { NEWS_WAIT_MS } from '../limits.js'
+import { ADMINISTER, type OperationContext, type Operations, operation } from './entry/operation.js'
+import { Amount, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
+import { throttle } from './entry/throttle.js'
+
+const SPECS_WAIT_MS = 3_000
+
+const Options = v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag })
+const Report = Described('DrainReport')
+const Progress = Described('DrainProgress')
+
+/** The operations that empty a node, and open it again. */
+export const DRAIN_OPERATIONS: Operations = {
+  drain: operation({
+    summary: 'Moves all workloads and copies away from this node, or from another `node` of its Raft group. Events tell the progress.',
+    ...ADMINISTER,
+    newArguments: ['node'],
+    args: v.object({ ...Options.entries, node: v.optional(Text) }),
+    result: Report,
+    events: Progress,
+    async handle({ node, ...options }, context) {
+      if (node === undefined || node === context.node.id) return drain(options, context)
+      const onEvent = context.isFollowed ? context.emit : undefined
+      const report = await passOn(node, { kind: 'drain', ...withoutUndefined(options) }, context, onEvent)
+      return v.parse(v.looseObject({}), report)
+    },
+  }),
+
+  undrain: operation({
+    summary: 'Lets this node take workloads and copies again, or another `node` of its Raft group.',
+    ...ADMINISTER,
+    newArguments: ['node'],
+    args: v.object({ node: v.optional(Text) }),
+    result: NoResult,
+    async handle({ node }, context) {
+      if (node === undefined || node === context.node.id) await undrain(context)
+      else await passOn(node, { kind: 'undrain' }, context)
+      return null
+    },
+  }),
+}
+
+export const DRAIN_PEER_OPERATIONS: Operations = {
+  drain: operation({
+    summary: 'Drains this node for another member of its Raft group.',
+    right: 'deploy',
+    args: Options,
+    result: Report,
+    events: Progress,
+    async handle(options, context) {
+      requireRaft(context.node.id, context)
+      return drain(options, context)
+    },
+  }),
+
+  undrain: operation({
+    summary: 'Ends the drain of this node for another member of its Raft group.',
+    right: 'deploy',
+    args: NoArguments,
+    result: NoResult,
+    async handle(_args, context) {
+      requireRaft(context.node.id, context)
+      await undrain(context)
+      return null
+    },
+  }),
+}
+
+function drain(options: v.InferOutput<typeof Options>, { emit, node, signal }: OperationContext<object>): Promise<object> {
+  return node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved }) => moved.length) })
+}
+
+async function undrain({ context: { clock, rules }, node, signal }: OperationContext): Promise<void> {
+  // A node that has restarted without a majority knows no specs, and obeys none.
+  await unlessLate(clock, SPECS_WAIT_MS, rules.refresh('', signal))
+  signal.throwIfAborted()
+  if (rules.isDrained())
+    throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${node.id} drains it: take "drain" out of that spec, and apply it`, {
+      details: { node: node.id, reason: 'declared' },
+    })
+  node.fleet.setDraining(false)
+}
+
+async function passOn(node: NodeId, request: FleetRequest, context: OperationContext, onEvent?: (event: object) => void): Promise<unknown> {
+  const { calls, scheduler, view } = context.fleet
+  if (view.member(node) === undefined) throw scheduler.unknownNode(node)
+  requireRaft(node, context)
+  if (!view.supports(node, 'followed-calls')) {
+    const message = `the older version of ${node} takes no "${request.kind}" from other nodes: upgrade it, or run the command there`
+    throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node } })
+  }
+  const result = await calls.call(node, request, context.signal, onEvent)
+  // The caller's next command should find the change here.
+  await view.until(() => view.member(node)?.isDraining === (request.kind === 'drain'), NEWS_WAIT_MS)
+  return result
+}
+
+/** No peer may administer a node. A member of a Raft group gains nothing here, since it can drain any other by a spec. */
+function requireRaft(drained: NodeId, { context, node }: OperationContext): void {
+  if (context.group !== undefined && node.group.status().protocol === 'raft') return
+  const message = `only in a Raft group does one node drain another: give the command to ${drained} itself`
+  throw new DwcpError('ERR_CORE_DENIED', message, { details: { node: drained, right: 'administer' } })
+}

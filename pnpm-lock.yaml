@@ -202,6 +202,9 @@ importers:
 
   examples:
     dependencies:
+      '@dwcp/client':
+        specifier: workspace:*
+        version: link:../packages/client
       '@dwcp/core':
         specifier: workspace:*
         version: link:../packages/dwcp

@@ -11,8 +11,8 @@ const LONGEST_PAGE_MS = 1_200_000
 /** Each page gets machines of its own, which nothing else can reach and which end with its process. */
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
-/** Their commands need what only `npm run test:pods` and `test:machines` have, two hosts with libvirt, a container image, or Windows. */
-const UNTYPED = ['kubernetes.md', 'debian.md', 'postgresql.md', 'libvirt.md', 'images.md', 'windows-and-macos.md']
+/** Their commands need what only `npm run test:pods` and `test:machines` have, two hosts with libvirt, a container or disk image, or Windows. */
+const UNTYPED = ['kubernetes.md', 'debian.md', 'postgresql.md', 'libvirt.md', 'images.md', 'windows-and-macos.md', 'orchestrator.md']
 
 /** Each of these goes on with the group that the one before has left, so they are typed in one run. */
 const OPERATIONS = ['docs/guides/set-up.md', 'docs/guides/monitoring.md', 'docs/operations.md', 'docs/guides/recovery.md']

@@ -11,6 +11,7 @@ const work = join(root, 'build', 'reference-entries')
 const { homepage, version } = readJson(join(root, 'package.json'))
 /** What users come for. Each link is `entry.name`, with the entry below `@dwcp/`. */
 const TASKS = {
+  'Manage a fleet': 'core/manage.manage client.connect core/manage.FleetClient core/manage.Machine core/manage.FleetEvent',
   'Start a node': 'core.startNode core.NodeOptions core.DwcpNode',
   'Run a program or a machine': 'core.DwcpNode.run core.RunOptions core.MachineSpec core/machines.openDiskImage core/program.buildProgram',
   'Move workloads, and empty a host': 'core.DwcpNode.migrate core.MigrateOptions core.MigrationProgress core.DwcpNode.drain',
@@ -19,7 +20,7 @@ const TASKS = {
   'Give nodes identities': 'core/security.foundCluster core.joinCluster core/security.openIdentity core/security.openTrustStore',
   'Share state': 'core.State core.DwcpNode.kv',
   'Declare workloads, and serve HTTP': 'control.startControl gateway.serveApi gateway.serveProgram',
-  'Handle errors': 'core.isDwcpError core.DwcpError core.DwcpErrorCode',
+  'Handle errors': 'core/manage.isFleetError core.isDwcpError core.DwcpError core.DwcpErrorCode',
 }
 /** Of what the facade repeats from `@dwcp/interface`, applications meet these. The rest is for those who write a driver or a transport. */
 const COMMON = words(`Address Clock ClusterId CredentialSource Digest DwcpError DwcpErrorOptions EndCause isDwcpError LinkForecast Logger

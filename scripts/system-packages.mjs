@@ -63,6 +63,7 @@ const PACKAGES = [
   { name: 'openssh-client', for: ['cloud'], present: () => onPath('ssh'), without: 'the test of a cloud image' },
   { name: 'fdisk', for: ['debian'], present: () => existsSync('/sbin/sfdisk'), without: 'the test of a Debian machine' },
   { name: 'mtools', for: ['test', 'debian'], present: () => onPath('mcopy'), without: "the tests that read cloud-init's drive" },
+  { name: 'syslinux', for: ['test'], present: () => onPath('syslinux'), without: 'the test of the example of an orchestrator' },
   { name: 'dosfstools', for: ['test'], present: () => existsSync('/sbin/fsck.fat'), without: "the check of cloud-init's drive" },
   ...['podman', 'runc'].map((name) => ({ name, for: ['podman'], present: () => onPath(name), without: 'the comparison of images' })),
   ...Object.entries({ buildah: 'buildah', 'postgresql-client': 'pg_isready' }).map(([name, command]) => ({

@@ -1,4 +1,4 @@
-// An orchestrator of your own needs only @dwcp/core. This one runs a worker for each key under workers/ in the group's store.
+// A control loop of your own needs only @dwcp/core. This one runs a worker for each key under workers/ in the group's store.
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

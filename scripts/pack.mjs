@@ -1,7 +1,7 @@
 // Makes the tarballs that are published. `pnpm pack` chooses the files and writes real versions where the workspace says `workspace:^`.
 // What all packages have in common is then added to each manifest, so that the repository says it once.
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { commitOf } from './build.mjs'
 import { capture, publishable, readJson, removeSourceMaps, root } from './workspace.mjs'
 
@@ -28,10 +28,30 @@ export function packAll(destination, prebuilds) {
       cpSync(prebuilds, join(unpacked, 'package', 'prebuilds'), { recursive: true })
     }
     removeSourceMaps(join(unpacked, 'package'))
+    removeInnerDeclarations(join(unpacked, 'package'), manifest.exports, join(directory, 'src'))
     capture('tar', ['-czf', tarball, '-C', unpacked, 'package'])
     rmSync(unpacked, { recursive: true })
     return { name, directory, manifest, tarball }
   })
+}
+
+/** The compiler writes declarations for each source. No application can reach those that no entry imports, and they are thousands. */
+function removeInnerDeclarations(folder, exports, sources) {
+  const reached = new Set([...JSON.stringify(exports).matchAll(/"([^"]+\.d\.c?ts)"/g)].map(([, path]) => join(folder, path)))
+  for (const file of reached)
+    for (const [, stem, kind] of readFileSync(file, 'utf8').matchAll(/['"](\.\.?\/[^'"]+?)\.(?:d\.)?(c?)[jt]s['"]/g)) {
+      const imported = join(dirname(file), `${stem}.d.${kind}ts`)
+      if (existsSync(imported)) reached.add(imported)
+    }
+  const dist = join(folder, 'dist')
+  // What a folder holds comes before the folder, which may then be empty.
+  for (const name of readdirSync(dist, { recursive: true, encoding: 'utf8' }).sort().toReversed()) {
+    const path = join(dist, name)
+    // The declarations in a template have no source, and stay.
+    const isInner = /\.d\.c?ts$/.test(name) && !reached.has(path) && existsSync(join(sources, name.replace(/\.d\.c?ts$/, '.ts')))
+    const isUnused = statSync(path).isDirectory() ? readdirSync(path).length === 0 : isInner
+    if (isUnused) rmSync(path, { recursive: true })
+  }
 }
 
 /**

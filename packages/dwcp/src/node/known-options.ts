@@ -1,4 +1,4 @@
-// Warns of the options that a node would ignore.
+// Warns of the options that a node would ignore, and of a runtime that it does not bear.
 import { warnApplication, warnOfUnknown } from '@dwcp/base'
 import type { Logger } from '@dwcp/interface'
 import { MACHINE_KIND, PROGRAM_KIND } from '../kinds/kind-names.js'
@@ -31,6 +31,7 @@ export const NODE_OPTION_NAMES: readonly string[] = OF_NODE.flatMap((line) => li
 
 export function warnOfNodeOptions(options: NodeOptions): void {
   const { group, limits, listen, logger, wasm } = options
+  if ('deno' in process.versions) warnApplication(logger, {}, 'a node may hang or crash under Deno: run it with Node.js')
   warnOfUnknown('startNode', options, OF_NODE, logger)
   warnOfUnknown('"listen" of startNode', listen, ['host port addresses enroll'], logger)
   warnOfUnknown('"group" of startNode', group, OF_GROUP, logger)

@@ -6,8 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { eventually } from '@dwcp/compliance'
 import { silentLogger } from '@dwcp/interface'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeOptions } from '../../src/index.ts'
+import { warnOfNodeOptions } from '../../src/node/known-options.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from './nodes.ts'
 
@@ -49,6 +50,14 @@ test('an option that would be ignored gets a warning, in the log or else of the 
       'DwcpWarning: a request has no option "timeout": did you mean "timeoutMs"?',
     ]),
   )
+})
+
+test('under Deno a node says what to change', () => {
+  const warn = vi.fn()
+  process.versions['deno'] = '2.9.0'
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, 'deno'))
+  warnOfNodeOptions({ id: 'a', dataDirectory: 'a', logger: { ...silentLogger, warn } })
+  expect(warn.mock.calls).toEqual([[{}, 'a node may hang or crash under Deno: run it with Node.js']])
 })
 
 test('a listener that rejects and a logger that throws are reported, and the node goes on', async () => {

@@ -1,6 +1,7 @@
-import { LinkedAbort, unlessAborted } from '@dwcp/base'
+import { unlessAborted } from '@dwcp/base'
 import type { DryRun } from './described.js'
 import { checkOptions, refusal, uniformError } from './errors.js'
+import { linkedTo } from './linked-to.js'
 import { type Operations, type PreviewedOperation, READS } from './operations.js'
 
 /** The name of an operation. */
@@ -46,17 +47,6 @@ export type Transport = (
   json: string,
   options: { readonly signal: AbortSignal; readonly onEvent: ((event: unknown) => Promise<void>) | undefined; readonly isRead: boolean },
 ) => Promise<unknown>
-
-/** Follows these signals, each of which any number of calls may share. @throws the reason of one that has aborted. */
-export function linkedTo(...signals: readonly (AbortSignal | undefined)[]): LinkedAbort {
-  for (const signal of signals.filter((one) => one !== undefined)) {
-    if (typeof signal?.throwIfAborted !== 'function') throw refusal('"signal" must be an AbortSignal')
-    signal.throwIfAborted()
-    // Node warns of more than ten listeners on one signal.
-    if (signal instanceof AbortSignal) globalThis.process?.getBuiltinModule?.('node:events').setMaxListeners(0, signal)
-  }
-  return new LinkedAbort(...signals)
-}
 
 /** Makes calls that behave alike on each transport. They end when `closing` aborts. */
 export function callsOver(transport: Transport, closing: AbortSignal): Call {

@@ -1,8 +1,8 @@
 import { type ApiAccess, openApi } from './api.js'
 import { callOperation, type WorkloadCalls, workloadCalls } from './api-calls.js'
-import { linkedTo } from './call.js'
 import { checkOptions, checkTimeout, noAnswer } from './errors.js'
 import { type FleetClient, fleetClientOver } from './fleet-client.js'
+import { linkedTo } from './linked-to.js'
 
 /** Where the HTTP API of a fleet is, and how it is called. */
 export interface ConnectOptions extends ApiAccess {

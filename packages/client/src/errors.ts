@@ -27,7 +27,7 @@ export const isClosing = (error: unknown): boolean =>
 
 export const refusal = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', `${message}. Nothing was done`)
 
-/** @throws `ERR_CORE_OPERATION` for an option that is not `known`. */
+/** Checks the names of options. @throws `ERR_CORE_OPERATION` for one that is not `known`. */
 export function checkOptions(owner: string, options: object, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) throw refusal(`the options of ${owner} must be an object`)
   const unknown = Object.keys(options).find((key) => !known.includes(key))

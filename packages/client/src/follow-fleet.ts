@@ -1,10 +1,11 @@
 import { Notifier, sleep } from '@dwcp/base'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
-import { type Call, type Cancellable, linkedTo } from './call.js'
+import type { Call, Cancellable } from './call.js'
 import { WORKLOAD_STATUSES, type WorkloadStatusName } from './described.js'
 import { checkOptions, checkTimeout, refusal } from './errors.js'
 import { FleetChanges, type FleetEvent } from './fleet-changes.js'
 import { type FleetState, stateOf } from './fleet-state.js'
+import { linkedTo } from './linked-to.js'
 
 /** A status to wait for. A workload that has finished is in no list, and so counts as `ended`. */
 export type AwaitedStatus = Exclude<WorkloadStatusName, 'finished'>

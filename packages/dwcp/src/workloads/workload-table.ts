@@ -36,6 +36,7 @@ export interface DurableSide {
     kindOf(id: WorkloadId): string | undefined
     require(id: WorkloadId): HostedWorkload
     describe(grant: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>>
+    isCopyLost(id: WorkloadId): boolean
     releaseIfLost(id: WorkloadId): void
   }
 }

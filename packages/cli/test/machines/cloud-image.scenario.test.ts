@@ -1,4 +1,4 @@
-// A real cloud image under the commands of the guide and the README. It boots four times, and its guests may call no host.
+// A real cloud image under the commands of the guides. It boots four times, and its guests may call no host.
 import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -14,6 +14,7 @@ import { canBuildCloudImage, cloudImage } from './cloud-image.ts'
 
 const BOOT = { timeout: 900_000, interval: 3000 }
 const GUIDE = 'docs/guides/machines.md'
+const SET_UP = 'docs/guides/set-up.md'
 const hasQemu = (await inspectHost()).problem === undefined
 const run = async (program: string, ...words: readonly string[]): Promise<string> => (await promisify(execFile)(program, words)).stdout
 const quote = (page: string, pattern: RegExp): string =>
@@ -56,10 +57,10 @@ test.runIf(hasQemu && canBuildCloudImage)('a cloud image works at the first try'
     return text(socket)
   }
 
-  const userData = quote('README.md', /^#cloud-config\n[^`]+/m).replace(/ssh-ed25519 .*/, readFileSync(`${key}.pub`, 'utf8').trim())
+  const userData = quote(SET_UP, /^#cloud-config\n[^`]+/m).replace(/ssh-ed25519 .*/, readFileSync(`${key}.pub`, 'utf8').trim())
   writeFileSync(join(home, 'db.yaml'), userData)
   await start(GUIDE, { db: 'web', 6379: `${webPort}:6379` })
-  await start('README.md', { 'db.yaml': join(home, 'db.yaml'), '2222:22': `${dbPort}:22` })
+  await start(SET_UP, { 'db.yaml': join(home, 'db.yaml'), '2222:22': `${dbPort}:22` })
   await booted('web')
   await booted('db')
   expect(await lookUpInWeb('db')).toMatch(/^100\.\S+ +STREAM db\.internal/)

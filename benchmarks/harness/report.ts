@@ -6,7 +6,7 @@ import { shownPart } from './shown.js'
 import { upgradeTable } from './upgrade-table.js'
 
 /** The documents that have tables, relative to the repository's root. */
-const DOCUMENTS = ['docs/performance.md', 'docs/upgrade.md', 'README.md']
+const DOCUMENTS = ['docs/performance.md', 'benchmarks/results/upgrade.md', 'README.md']
 
 /** Writes the tables of the documents from the saved results, and drops the results that no page shows. */
 export async function writeReport(): Promise<readonly string[]> {

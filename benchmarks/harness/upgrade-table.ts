@@ -17,7 +17,7 @@ const LINES: readonly (readonly [string, string, string])[] = [
   ['TLS', 'TLS: time', '128 MiB of random data move over loopback, with TLS'],
 ]
 
-/** Returns the table of docs/upgrade.md. */
+/** Returns the table of benchmarks/results/upgrade.md. */
 export function upgradeTable(result: SuiteResult): string {
   const lines = LINES.map(([name, metric, title]) => {
     const row = result.rows.find((one) => one.case === name && one.metric === metric)

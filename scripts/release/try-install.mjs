@@ -66,7 +66,7 @@ export function tryPnpm() {
 
 function wordsOfReadme(commit) {
   const [, flags, specifier] = /^npm install (.*)"(.*)"$/m.exec(readFileSync(join(root, 'README.md'), 'utf8'))
-  return [...flags.split(' ').filter(Boolean), specifier.replace('https://<this repository>', `${pathToFileURL(root).href}#${commit}`)]
+  return [...flags.split(' ').filter(Boolean), specifier.replace('<URL>', `${pathToFileURL(root).href}#${commit}`)]
 }
 
 async function inScratch(act) {

@@ -87,8 +87,8 @@ test('a spot machine gets a durable workload only while another kind of node kee
   expect(started({ replicas: 1 }, [small, spot('s')])).toEqual(['start w-0 s'])
   expect(started({ replicas: 1, nodeLabels: { 'dwcp.pool': 'burst' } }, [small, spot('s'), spot('t')])).toEqual([])
   expect(words(planAfter(5000, [shop(1, 0.5)], [node('b'), spot('s')], [on('s')]))).toEqual(['move w-0 b'])
-  const replicated = (more: object): readonly string[] =>
-    words(planAfter(5000, [{ ...shop(1, 0.5), replicas: 1 }], [small, node('b'), spot('s')], [on('s', more)]))
+  const spec = Object.assign(shop(1, 0.5), { replicas: 1 })
+  const replicated = (more: object): readonly string[] => words(planAfter(5000, [spec], [small, node('b'), spot('s')], [on('s', more)]))
   expect([replicated({}), replicated({ tooOld: ['a', 'b'] })]).toEqual([[], ['move w-0 b']])
 })
 

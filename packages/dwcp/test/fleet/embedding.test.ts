@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { eventually } from '@dwcp/compliance'
-import { silentLogger } from '@dwcp/interface'
+import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeOptions } from '../../src/index.ts'
 import { warnOfNodeOptions } from '../../src/node/known-options.ts'
@@ -53,7 +53,7 @@ test('an option that would be ignored gets a warning, in the log or else of the 
 })
 
 test('under Deno a node says what to change', () => {
-  const warn = vi.fn()
+  const warn = vi.fn<Logger['warn']>()
   process.versions['deno'] = '2.9.0'
   onTestFinished(() => void Reflect.deleteProperty(process.versions, 'deno'))
   warnOfNodeOptions({ id: 'a', dataDirectory: 'a', logger: { ...silentLogger, warn } })

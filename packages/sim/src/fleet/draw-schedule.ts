@@ -89,6 +89,16 @@ function lasting(dice: Dice): readonly Step[] {
   ]
 }
 
+/** One short fault after the other, each on a keeper of a healthy fleet, so that no second fault hides what the first one does. */
+function singles(dice: Dice): readonly Step[] {
+  const kinds = Object.keys(FAULTS).filter((name) => !FAULTS[name]?.isDestructive)
+  const pairs = kinds.flatMap((name) => [dice.step(name, { on: 'owner', to: 'replica' }), dice.step(name, { on: 'replica', to: 'owner' })])
+  const chosen = pairs.filter(() => dice.random.chance(0.3)).map((step) => ({ step, at: dice.random.unit() }))
+  return chosen
+    .toSorted((one, other) => one.at - other.at)
+    .flatMap(({ step }) => [SETTLE, { ...step, forMs: dice.ms(700, 1500) }, { do: 'end the faults', afterMs: 1500 }])
+}
+
 /** Many faults in quick succession, at the pace of heartbeats and take-overs. */
 function replication(dice: Dice): readonly Step[] {
   const kinds = [
@@ -97,6 +107,8 @@ function replication(dice: Dice): readonly Step[] {
     'full disk',
     'failed sync',
     'slow disk',
+    'hung syncs',
+    'no new files',
     'old copies',
     'cut one way',
     'cut replication',
@@ -128,11 +140,23 @@ function elections(dice: Dice): readonly Step[] {
   return [SETTLE, dice.step('busy store'), ...noise, ...Array.from({ length: 12 }, round).flat()]
 }
 
+/** Each leader is cut off with entries that only it has, just as the one before it comes back. So each majority has logs that differ. */
+function successions(dice: Dice): readonly Step[] {
+  const cut = { do: 'isolate in the group', on: 'leader' }
+  const burst = { do: 'write a burst', on: 'leader', strength: dice.one(0.5, 1) }
+  const reign = (): readonly Step[] => [
+    ...(dice.random.chance(0.4) ? [{ do: 'slow disk', strength: 0.2 }] : []),
+    ...dice.one([cut, burst], [cut, burst], [cut], [burst, { ...cut, upon: 'append' }]),
+    { do: 'end the faults', upon: 'vote', afterMs: dice.ms(2, 200) },
+  ]
+  return [SETTLE, ...Array.from({ length: 16 }, reign).flat()]
+}
+
 /** Each operation meets a fault at one of the moments at which it stores something. */
 function changes(dice: Dice): readonly Step[] {
-  const kinds = ['kill', 'cut replication', 'cut', 'full disk', 'slow disk', ...POWER_CUTS]
+  const kinds = ['kill', 'cut replication', 'cut', 'full disk', 'no new files', 'slow disk', ...POWER_CUTS]
   const round = (): readonly Step[] => [
-    dice.step(dice.one('move', 'move', 'upgrade', 'upgrade', 'stop and start', 'backup'), {
+    dice.step(dice.one('move', 'move', 'upgrade', 'upgrade', 'restore the last backup', 'stop and start', 'backup'), {
       to: 'replica',
       afterMs: 1000,
       inBackground: true,
@@ -143,7 +167,7 @@ function changes(dice: Dice): readonly Step[] {
     }),
     { ...SETTLE, afterMs: dice.ms(1000, 5000) },
   ]
-  return [SETTLE, ...Array.from({ length: 7 }, round).flat()]
+  return [SETTLE, { do: 'backup' }, ...Array.from({ length: 7 }, round).flat()]
 }
 
 /** Hosts fail again while they recover, and no call hides what that has left behind. */
@@ -163,7 +187,7 @@ function relapses(dice: Dice): readonly Step[] {
 /** Backups are taken during faults, and the last one that has succeeded must have all that was answered before it. */
 function backups(dice: Dice): readonly Step[] {
   const round = (): readonly Step[] => [
-    dice.step(dice.one('full disk', 'full disk', 'failed sync', 'slow disk', 'cut', 'kill'), {
+    dice.step(dice.one('full disk', 'no new files', 'no new files', 'failed sync', 'slow disk', 'cut', 'kill'), {
       on: 'owner',
       afterMs: 2000,
       forMs: dice.ms(1000, 8000),
@@ -216,15 +240,13 @@ function moves(dice: Dice, { members, nodes }: FleetOptions): readonly Step[] {
     const target = node()
     const [on, to] = dice.one(['owner', target], [target, 'owner'], [target, 'owner'], [node(), 'bystander'])
     const fault = { do: dice.name(kinds), on, to, workload, strength: dice.one(0, 0, 0.2), forMs: dice.ms(100, 40_000) }
+    // In the phases that decide about the owner, a way may stay cut beyond all time limits of the move.
+    const isLong = dice.random.chance(0.25)
+    const phase = isLong ? dice.one('stopped', 'transferring', 'transferring', 'starting') : dice.one(...MOVE_PHASES, 'transferring')
+    const begin = { do: 'begin a move', workload, on: 'owner', to: target, phase, afterMs: dice.ms(10, 6000) }
+    if (isLong) return [begin, { do: 'cut one way', on, to, workload }, { do: 'end the faults', afterMs: 45_000 }]
     return [
-      {
-        do: 'begin a move',
-        workload,
-        on: 'owner',
-        to: target,
-        phase: dice.one(...MOVE_PHASES, 'transferring'),
-        afterMs: dice.ms(10, 6000),
-      },
+      begin,
       ...Array.from({ length: dice.one(0, 1, 1, 1, 2) }, (_, index) => ({
         ...fault,
         ...(index > 0 && { do: dice.name(kinds), on: to, to: on }),
@@ -289,8 +311,9 @@ interface Plan {
 }
 
 export const PLANS: Readonly<Record<string, Plan>> = {
-  storm: { weight: 4, draw: (dice) => [...(dice.random.chance(0.7) ? [SETTLE] : []), ...storm(dice)] },
-  lasting: { weight: 3, draw: (dice) => [SETTLE, ...lasting(dice), ...lasting(dice)] },
+  storm: { weight: 3, draw: (dice) => [...(dice.random.chance(0.7) ? [SETTLE] : []), ...storm(dice)] },
+  singles: { weight: 3, needsToday: true, draw: singles, kinds: ['program'], workload: () => ({ pauseMs: 500 }) },
+  lasting: { weight: 2, draw: (dice) => [SETTLE, ...lasting(dice), ...lasting(dice)] },
   // Two hosts fail for so long that the status must say so.
   outage: {
     weight: 1,
@@ -317,14 +340,14 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     draw: (dice) => [SETTLE, dice.step(dice.name(operationsFor('healthy'))), SETTLE, ...storm(dice, STORM_MS / 3)],
   },
   operator: {
-    weight: 3,
+    weight: 2,
     needsToday: true,
     draw: operator,
     fleet: (dice) => ({ identities: dice.random.chance(0.7) }),
     workload: (dice) => (dice.random.chance(0.4) ? { replicas: 0 } : {}),
   },
   replication: {
-    weight: 4,
+    weight: 3,
     draw: replication,
     kinds: ['program'],
     fleet: (dice) => (dice.random.chance(0.3) ? { sleepAfterMs: 2000 } : {}),
@@ -334,8 +357,14 @@ export const PLANS: Readonly<Record<string, Plan>> = {
       durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') },
     }),
   },
-  elections: { weight: 4, draw: elections, fleet: (dice) => ({ snapshotEntries: dice.one(8, 32, 1000) }) },
-  changes: { weight: 2, draw: changes, kinds: ['program', 'class'] },
+  successions: { weight: 2, draw: successions, fleet: () => ({ snapshotEntries: 1000 }), workload: () => ({ pauseMs: 6000 }) },
+  elections: { weight: 3, draw: elections, fleet: (dice) => ({ snapshotEntries: dice.one(8, 32, 1000) }) },
+  changes: {
+    weight: 3,
+    draw: changes,
+    kinds: ['program', 'class'],
+    workload: (dice) => (dice.random.chance(0.5) ? { isDeclared: false, durable: { whenFewer: 'wait' } } : {}),
+  },
   relapses: { weight: 2, draw: relapses, kinds: ['program'], fleet: () => ({ sleepAfterMs: 2000 }), workload: () => ({ pauseMs: 6000 }) },
   backups: { weight: 2, needsToday: true, draw: backups, kinds: ['program'], fleet: () => ({ identities: false }) },
   times: {

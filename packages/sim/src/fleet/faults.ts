@@ -172,6 +172,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       return () => void (host.disk.capacityPages = capacityPages)
     },
   },
+  /** The node's directory is out of inodes. Its logs still grow, so only what needs a new file fails. */
+  'no new files': { begin: ({ on }) => set(on.host.disk, 'noNewFiles', /\/\.local\//) },
   'failed sync': {
     isSurvivable: true,
     begin({ between, on, step }) {

@@ -17,7 +17,8 @@ export async function beginMove({ fleet, run, step, to, workload }: Scene): Prom
   const { id } = workload
   const { process } = source
   const cancel = new AbortController()
-  workload.move = { cancel: () => source.call(async () => cancel.abort(new Error('its caller has cancelled it'))).catch(() => undefined) }
+  const giveUp = async (): Promise<void> => cancel.abort(new Error('its caller has cancelled it'))
+  workload.move = { source, cancel: () => source.call(giveUp).catch(() => undefined) }
   fleet.story.tell(`node.migrate of ${id} to ${to.name}`, source.name)
   const judge = (error: unknown): void => {
     if (source.process !== process) return

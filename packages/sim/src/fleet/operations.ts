@@ -8,6 +8,7 @@ import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
 import { loseHosts, loseSite, replaceHosts, wipeHost, wipeTwoHosts } from './recovery.js'
 import type { Run, Scene } from './run-state.js'
+import { writeBurst } from './store-users.js'
 import { BAD_VERSION, Workload } from './workload.js'
 
 export interface Operation {
@@ -128,6 +129,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       if ((await scene.on.dwcp(`kv put ${key} -`, { input: valueOf(scene) })).code === 0) scene.run.keys.push(key)
     },
   },
+  'write a burst': { perform: writeBurst },
   'write shared state': { when: 'any time', perform: (scene) => scene.on.dwcp(`state set notes ${scene.on.name} ${valueOf(scene)}`) },
   move: { when: 'any time', perform: async ({ on, to, workload }) => workload && on.dwcp(`migrate ${workload.id} --to ${to.name}`) },
   'begin a move': { perform: beginMove },

@@ -98,9 +98,11 @@ export class Promises {
         this.#isChecking ? on.logs.followJournal(directory, await open(directory)) : open(directory),
       joinGroup: async (join: Hooked<Promise<Group>>, options: { readonly cluster?: string }) => {
         const group = await join(options)
+        // The founder leaves out the name that the others are told.
+        const { cluster = 'dwcp' } = options
         // A restore tries its backup in a group of its own.
         if (!hasGroup && this.#isChecking)
-          this.#group.follow(group, options.cluster, (broken) => this.#failInGroup(on, 'all members apply the same', broken))
+          this.#group.follow(group, cluster, (broken) => this.#failInGroup(on, 'all members apply the same', broken))
         hasGroup = true
         return group
       },

@@ -57,7 +57,8 @@ export function sceneOf(run: Run, step: Step, actor?: string): Scene {
   const roles: Readonly<Record<string, (node: NodeHost) => boolean>> = {
     first: (node) => node === fleet.first,
     actor: (node) => node.name === actor,
-    owner: (node) => node === owner?.on,
+    // No node runs a workload in the last phases of its move.
+    owner: (node) => node === (owner?.on ?? workload?.move?.source),
     replica: (node) => node !== owner?.on && keeps(node),
     bystander: (node) => node.isMember && !keeps(node),
     leader: (node) => node.isMember && node.peek(({ group }) => group.status().role) === 'leader',

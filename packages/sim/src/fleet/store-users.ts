@@ -6,17 +6,25 @@ import type { Scene } from './run-state.js'
 const OPEN_MAX = 4
 const BURST_MS = 3
 
+async function write({ fleet: { random, simulation }, run }: Scene, member: NodeHost, index = 0): Promise<void> {
+  const key = `key-${member.name}-${simulation.nowMs}-${index}`
+  const value = 'x'.repeat(10 * 300 ** random.unit())
+  await member.call(async (node) => (await node.kv).put(key, value))
+  run.keys.push(key)
+}
+
+/** Gives one member up to 30 writes at once. A leader that is cut off collects them in its log. */
+export async function writeBurst(scene: Scene): Promise<void> {
+  for (let index = 0; index < scene.between(1, 30); index++) void write(scene, scene.on, index).catch(() => undefined)
+}
+
 /** Each write has a key of its own. A read must find the last one that was confirmed, written once. @returns the function that ends it */
-export function useStore({ between, fleet, run: { keys } }: Scene): () => void {
+export function useStore(scene: Scene): () => void {
+  const { between, fleet } = scene
+  const { keys } = scene.run
   const { random, simulation } = fleet
   const open: NodeHost[] = []
   let isOver = false
-  const write = async (member: NodeHost): Promise<void> => {
-    const key = `key-${member.name}-${simulation.nowMs}`
-    const value = 'x'.repeat(10 * 300 ** random.unit())
-    await member.call(async (node) => (await node.kv).put(key, value))
-    keys.push(key)
-  }
   const read = async (member: NodeHost, key: string): Promise<void> => {
     const sinceMs = simulation.nowMs
     const version = (await member.call(async (node) => (await node.kv).get(key)))?.version
@@ -32,7 +40,7 @@ export function useStore({ between, fleet, run: { keys } }: Scene): () => void {
     simulation.later(random.unit() * (random.chance(0.5) ? BURST_MS : between(1600, 240)), use)
     if (open.filter((one) => one === member).length >= OPEN_MAX) return
     open.push(member)
-    const call = key === undefined || random.chance(0.5) ? write(member) : read(member, key)
+    const call = key === undefined || random.chance(0.5) ? write(scene, member) : read(member, key)
     void call.catch(() => undefined).then(() => open.splice(open.indexOf(member), 1))
   }
   use()

@@ -36,7 +36,7 @@ export class Workload {
   /** Set while an operation on it is under way or has to be repeated, so that no other contradicts that. */
   isBusy = false
   /** Present while a step moves it. */
-  move: { cancel(): Promise<unknown> } | undefined
+  move: { readonly source: NodeHost; cancel(): Promise<unknown> } | undefined
   /** Set if it is not durable, and a node has ended that held it. */
   mayBeLost = false
   /** Set if that node ran it. Nothing may then run under its name again. */

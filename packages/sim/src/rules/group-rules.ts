@@ -34,7 +34,7 @@ export class GroupRules {
   readonly #sessions = new Map<string, number>()
 
   /** @param onBroken - Gets the rule that this member has broken, in words. */
-  follow(group: Group, cluster: string | undefined, onBroken: (broken: string) => void): void {
+  follow(group: Group, cluster: string, onBroken: (broken: string) => void): void {
     const mount = group.mount.bind(group)
     group.mount = (name, machine) => {
       const apply = machine.apply.bind(machine)

@@ -34,6 +34,8 @@ export class Disk {
   capacityPages: number = 2 ** 24
   /** Whether a full disk refuses a new directory, as ext4 does and XFS may not. */
   needsRoomForDirectories = false
+  /** Files and directories with such paths cannot be created. */
+  noNewFiles: RegExp | undefined
   /** Who watches which directory. They hear of changes of its names, and of the files in it. */
   readonly watchers: Map<() => void, Inode> = new Map()
   #usedPages = 0

@@ -108,7 +108,8 @@ export class FileTable {
     const inode = this.#disk.newInode(mode & ~UMASK)
     if (place.inode) throw fileError('EEXIST', syscall, String(path))
     if (Buffer.byteLength(place.name) > NAME_BYTES_MAX) throw fileError('ENAMETOOLONG', syscall, String(path))
-    if (inode.entries && this.#disk.needsRoomForDirectories && this.#disk.freePages === 0) throw fileError('ENOSPC', syscall, String(path))
+    const lacksRoom = inode.entries && this.#disk.needsRoomForDirectories && this.#disk.freePages === 0
+    if (lacksRoom || this.#disk.noNewFiles?.test(resolvePath(path))) throw fileError('ENOSPC', syscall, String(path))
     this.#disk.rename([place, inode])
     return inode
   }

@@ -89,11 +89,13 @@ async function restoreInPlace(scene: Scene): Promise<void> {
   const { fleet, run } = scene
   const kept = run.backup?.counts.get(scene.workload?.id ?? '')
   if (kept === undefined || scene.workload?.options.kind === 'machine') return
-  await replaceState(scene, async ({ id, ledger }) => {
+  await replaceState(scene, async (workload) => {
+    const { id, isClass, ledger } = workload
     const line = `backup restore --from backups --workload ${id} --in-place`
     if (!(await succeeds(fleet.first, `${line} --dry-run`))) return false
     ledger.allowLoss(kept)
-    return succeeds(fleet.first, `${line} --yes`)
+    // The backup may have an earlier release.
+    return (await succeeds(fleet.first, `${line} --yes`)) && (!isClass || workload.upgrade(fleet.anyMember()))
   })
 }
 

@@ -47,6 +47,8 @@ export interface MembershipOptions extends Partial<MemberProfile> {
 export interface Membership extends Roster, AsyncDisposable {
   members(): readonly Member[]
   member(id: NodeId): Member | undefined
+  /** A number that each start of a member draws anew. It also knows that of this member. */
+  instanceOf?(id: NodeId): number | undefined
   /**
    * Reports each new member, before anything is sent to it, and each change of state or profile. A member that is taken off the list
    * is reported once more as `gone`; `member(id)` is then undefined.

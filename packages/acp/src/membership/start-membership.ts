@@ -70,6 +70,7 @@ class SwimMembership implements Membership {
   readonly #clock: OwnTime
   readonly #logger: Logger
   readonly #swim: Swim
+  readonly #instances = new Map<NodeId, number>()
   readonly #signatures: RumourSignatures | undefined
   readonly #signing = new SerialQueue()
   readonly #verifying = new KeyedSerialQueue<NodeId>()
@@ -120,6 +121,11 @@ class SwimMembership implements Membership {
 
   member(id: NodeId): Member | undefined {
     return this.#members.get(id)
+  }
+
+  instanceOf(id: NodeId): number | undefined {
+    const { claim } = this.#swim
+    return id === claim.id ? claim.instance : this.#instances.get(id)
   }
 
   onChange(listener: (member: Member) => void): Disposable {
@@ -262,7 +268,9 @@ class SwimMembership implements Membership {
     this.#transport.send(to, MEMBERSHIP_CHANNEL, encodeMessage(this.#options.fleet, message), options)
   }
 
-  #publish({ id, address, region, metadata, hasLeft }: Claim, state: MemberState | 'unlisted'): void {
+  #publish({ id, address, region, metadata, hasLeft, instance }: Claim, state: MemberState | 'unlisted'): void {
+    if (state === 'unlisted') this.#instances.delete(id)
+    else this.#instances.set(id, instance)
     const member = { id, state: state === 'unlisted' ? 'gone' : state, address, region, metadata, hasLeft }
     if (state === 'unlisted') this.#members.delete(id)
     else if (isDeepStrictEqual(member, this.#members.get(id))) return

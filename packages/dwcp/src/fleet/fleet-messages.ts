@@ -72,7 +72,8 @@ export interface NodeMetadata {
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
 export type FleetRecord =
-  | { readonly workload: Omit<PublishedWorkload, 'node'> }
+  /** One that ends with the process of its node has the `instance` of that. */
+  | { readonly workload: Omit<PublishedWorkload, 'node'>; readonly instance?: number }
   | { readonly disks: DiskRecord }
   | { readonly snapshots: HeldSnapshots }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
@@ -315,6 +316,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       restarts: v.exactOptional(Amount),
       condition: v.exactOptional(v.object({ name: Name, problem: v.exactOptional(v.string()) })),
     }),
+    instance: v.exactOptional(Amount),
   }),
   v.object({
     link: v.object({

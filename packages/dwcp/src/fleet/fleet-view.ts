@@ -107,7 +107,7 @@ export class FleetView implements Disposable {
   }
 
   workloads(): readonly PublishedWorkload[] {
-    const all = this.#liveRecords('workloads').flatMap(([node, record]) => workloadIn(record, node))
+    const all = this.#liveRecords('workloads').flatMap(([node, record]) => this.#workloadIn(record, node))
     // The target of a migration may be heard before its source.
     const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
     const listed = all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch)
@@ -195,7 +195,7 @@ export class FleetView implements Disposable {
   /** What other nodes have published under the name of a workload, whether these are gone or not. */
   publishedAs(workload: WorkloadId): readonly PublishedWorkload[] {
     const key = `workloads/${workload}`
-    return this.#corrected([...(this.#publishers.get(key) ?? [])].flatMap((node) => workloadIn(this.#record(node, key), node)))
+    return this.#corrected([...(this.#publishers.get(key) ?? [])].flatMap((node) => this.#workloadIn(this.#record(node, key), node)))
   }
 
   /** What the other nodes that are not gone have published under the name of a workload. */
@@ -327,7 +327,15 @@ export class FleetView implements Disposable {
 
   /** The workloads that other nodes have published, whether these are gone or not. */
   #published(): readonly PublishedWorkload[] {
-    return this.#ofOthers('workloads').flatMap(([node, record]) => workloadIn(record, node))
+    return this.#ofOthers('workloads').flatMap(([node, record]) => this.#workloadIn(record, node))
+  }
+
+  /** A node that has restarted is heard to be alive before it is heard to have lost its programs. */
+  #workloadIn(record: FleetRecord | undefined, node: NodeId): readonly PublishedWorkload[] {
+    if (record === undefined || !('workload' in record)) return []
+    const { instance, workload } = record
+    const isOfFormer = instance !== undefined && instance !== (this.#parts.membership.instanceOf?.(node) ?? instance)
+    return [{ ...workload, node, ...(isOfFormer && { status: deriveStatus({ isOwnerSilent: true }) }) }]
   }
 
   #record(node: NodeId, key: string): FleetRecord | undefined {
@@ -360,9 +368,6 @@ export class FleetView implements Disposable {
 }
 
 const listOf = (key: string): string => key.split('/', 1)[0] ?? ''
-
-const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly PublishedWorkload[] =>
-  record && 'workload' in record ? [{ ...record.workload, node }] : []
 
 const traitsIn = (record: FleetRecord | undefined): Pick<FleetMember, 'traits'> => (record && 'traits' in record ? record : {})
 

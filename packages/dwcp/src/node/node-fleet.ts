@@ -108,8 +108,10 @@ export function openFleet(
     ownRecords(only = '', program?: WorkloadId): FleetRecords {
       const has = (...lists: readonly string[]): boolean => only === '' || lists.includes(only)
       const records = new Map<string, FleetRecord>()
-      if (has('workloads'))
-        for (const workload of workloadsHere(context, runtime, program)) records.set(`workloads/${workload.id}`, { workload })
+      for (const workload of has('workloads') ? workloadsHere(context, runtime, program) : []) {
+        const instance = workload.durable || workload.outlivesNode ? undefined : sources.membership.instanceOf?.(options.id)
+        records.set(`workloads/${workload.id}`, { workload, ...withoutUndefined({ instance }) })
+      }
       const trouble = has('warnings') && { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(options.id, runtime) }
       if (trouble && (trouble.warnings.length > 0 || trouble.unloaded)) records.set('warnings', trouble)
       if (has('links', 'nodes')) for (const entry of linkRecords(network, has('links'))) records.set(...entry)

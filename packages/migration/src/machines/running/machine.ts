@@ -183,8 +183,13 @@ export class Machine implements HostedWorkload {
     this.#versions?.follow(listener)
     this.next?.follow(listener)
     this.#restarts?.follow(listener)
-    // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
+    // A machine may be found paused. If QEMU has ended, `finished` says that.
     this.#condition.look().catch(() => undefined)
+  }
+
+  /** A machine counts as running until QEMU has been asked. So call this before one that stands still is listed. */
+  async readCondition(): Promise<void> {
+    await this.#condition.look()
   }
 
   get knownStates(): readonly Digest[] {

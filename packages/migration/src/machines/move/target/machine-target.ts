@@ -177,7 +177,7 @@ export class MachineTarget implements HostingTarget {
     const machine = new Machine(record, files, qemu, this.#site)
     await Promise.all([machine.cable?.open(), this.#replica?.close()])
     if (this.#replica && !this.#isToRun) await activateDisks(qemu, record.definition.disks.length)
-    await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp))
+    await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp).then(() => machine.readCondition()))
     // The mark of a durable machine goes when its copy is recorded, which its keepers need not wait for.
     if (machine.replica) machine.replica.hasArrived = true
     else await files.removeMark()

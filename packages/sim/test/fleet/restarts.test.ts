@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest'
+import type { NodeHost } from '../../src/fleet/node-host.ts'
+import type { Run } from '../../src/fleet/run-state.ts'
+import { passes, RUN_MS } from './products.ts'
+
+test('a program that has ended with its node does not count as running when that node is back', { timeout: RUN_MS }, async () => {
+  const ending = async ({ fleet }: Run): Promise<void> => {
+    const [a, b] = fleet.nodes as [NodeHost, NodeHost]
+    const status = (): unknown => b.peek((node) => node.workloads().find(({ id }) => id === 'w')?.status)
+    expect(status()).toBe('running')
+    const start = a.stop('SIGKILL')
+    await fleet.simulation.sleep(10_000)
+    void start()
+    const seen = new Set()
+    for (let ms = 0; ms < 3000; ms++) seen.add(await fleet.simulation.sleep(1).then(status))
+    expect([...seen]).not.toContain('running')
+    expect(status()).toBe('ended')
+  }
+  const steps = [{ do: 'settle' }, { do: 'start', on: 'n0', as: { kind: 'program', isDurable: false } }, { do: 'settle' }] as const
+  await passes({ fleet: { nodes: 3 }, steps }, { ending })
+})

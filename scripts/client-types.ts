@@ -9,9 +9,13 @@ import { root } from './workspace.mjs'
 const HEAD = '// This file is generated from the table of operations: `npm test -- scripts/api-client -u` writes it again.\n'
 const KEEP = '// biome-ignore format: it is generated\n'
 /** The modules that export the types which schemas name, and the unions of error codes. */
-const SOURCES = ['dwcp/src/index', 'dwcp/src/machines', 'dwcp/src/consensus', 'program/src/messages/failure'].concat(
-  ['cloud', 'control', 'federation', 'gateway'].map((folder) => `${folder}/src/errors`),
-)
+const SOURCES = [
+  'dwcp/src/index',
+  'dwcp/src/machines',
+  'dwcp/src/consensus',
+  'program/src/messages/failure',
+  'control/src/specs/check-specs',
+].concat(['cloud', 'control', 'federation', 'gateway'].map((folder) => `${folder}/src/errors`))
 const CODES = ['Dwcp', 'Program', 'Cloud', 'Control', 'Federation', 'Gateway'].map((name) => `${name}ErrorCode`)
 
 const keyOf = (name: string): string => (/^\w+$/.test(name) ? name : JSON.stringify(name))
@@ -104,6 +108,9 @@ ${KEEP}export type PreviewedOperation = ${namesOf(({ hasPreview }) => hasPreview
 
 /** The operations that only read, and so may be repeated. */
 ${KEEP}export const READS: readonly string[] = [${namesOf(({ isRead }) => isRead).join(', ')}]
+
+/** The operations that send events. */
+${KEEP}export const WITH_EVENTS: readonly string[] = [${namesOf(({ events }) => events).join(', ')}]
 `,
     described: `${HEAD}
 ${declarations.join('\n')}

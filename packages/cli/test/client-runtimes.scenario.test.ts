@@ -32,7 +32,10 @@ beforeAll(async () => {
     const { connect } = await import('${entry}')
     let body
     const fleet = connect({ urls: ['${dead}', '${url}'], token: '${token}', fetch: (url, init) => ((body = init.body), fetch(url, init)) })
-    const seen = [await (await fleet.programs.create({ name: '${name}', program: 'kv' })).waitFor('running')]
+    // A browser has six connections to a host.
+    const waits = Array.from({ length: 8 }, () => fleet.programs.get('${name}').waitFor('running', { timeoutMs: 30_000 }))
+    await fleet.programs.create({ name: '${name}', program: 'kv' })
+    const seen = [...new Set(await Promise.all(waits))]
     for await (const { kind } of fleet.events()) if (seen.push(kind)) break
     await fleet.call('fleet', { colour: 1 }).catch(({ code }) => seen.push(code))
     await connect({ urls: '${dead}' }).programs.get('${name}').end().catch(({ code }) => seen.push(code))

@@ -281,6 +281,10 @@ export interface RelayedLink {
   readonly relay: string
 }
 
+/** What a spec declares. */
+// biome-ignore format: it is generated
+export type SpecKind = "backup" | "node" | "peer" | "pool" | "tenant" | "workload"
+
 /** The content of a trust store. None of it is secret. */
 // biome-ignore format: it is generated
 export interface TrustList {

@@ -1,4 +1,4 @@
-import { asError, codeOf, similarWord } from '@dwcp/base'
+import { asError, codeOf, detailsOf, similarWord } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { NodeErrorCode } from './described.js'
 
@@ -45,15 +45,21 @@ export function checkTimeout(timeoutMs: number | undefined): void {
 /** The codes under which a wrong call arrives. They differ by the transport, and the released ones must stay. */
 const WRONG_CALL = /^ERR_(CLI_(CONTROL|USAGE)|CORE_(ADDRESS|FILE)|GATEWAY_(NOT_FOUND|REQUEST))$/
 
+const OF_SOCKET: Readonly<Record<string, string>> = {
+  ERR_CLI_NO_NODE: 'ERR_CORE_UNREACHABLE',
+  ERR_CLI_NODE_RUNNING: 'ERR_CORE_NODE_RUNNING',
+}
+
 /** Gives a node's error the code that it has on all transports. */
 export function uniformError(error: unknown): DwcpError {
-  const { message, name } = asError(error)
-  const isRefusal = name === 'TypeError' || name === 'RangeError'
-  const { details, retryable } = isDwcpError(error) ? error : { details: isRefusal ? { reason: 'bad-argument' } : {}, retryable: false }
-  const reason = 'reason' in details ? details.reason : undefined
-  let code = codeOf(error)
-  if (code === 'ERR_CLI_NO_NODE') code = 'ERR_CORE_UNREACHABLE'
-  else if (WRONG_CALL.test(code) || reason === 'bad-argument')
+  const { message } = asError(error)
+  const { isUnknownOperation, ...details } = detailsOf(error)
+  const { causeCode, reason } = details
+  let code = OF_SOCKET[codeOf(error)] ?? codeOf(error)
+  // A node that is asked by another says that it has no room for what it cannot run. Asked directly, it says why.
+  if (code === 'ERR_CORE_NO_ROOM' && typeof causeCode === 'string') return new DwcpError(causeCode, message, { cause: error })
+  if (WRONG_CALL.test(code) || reason === 'bad-argument')
     code = reason === 'already-there' || reason === 'unknown-node' ? 'ERR_CORE_ADDRESS' : 'ERR_CORE_OPERATION'
-  return isDwcpError(error) && error.code === code ? error : new DwcpError(code, message, { cause: error, details, retryable })
+  if (isDwcpError(error) && error.code === code && isUnknownOperation === undefined) return error
+  return new DwcpError(code, message, { cause: error, details, retryable: isDwcpError(error) && error.retryable })
 }

@@ -20,6 +20,10 @@ async function mistakes(fleet: FleetClient, error: unknown): Promise<unknown> {
   await fleet.machines.create({ name: 'db', memroy: '2GiB' })
   // @ts-expect-error a misspelt option within another
   await fleet.machines.create({ name: 'db', durable: { replica: 1 } })
+  // @ts-expect-error a misspelt demand
+  await fleet.programs.create({ name: 'db', demand: { cpuMili: 1 } })
+  // @ts-expect-error a misspelt kind of spec
+  await fleet.call('spec.wait', { specs: [{ kind: 'worklod', name: 'db' }] })
   // @ts-expect-error a misspelt listener
   await db.migrate('west', { onProgres: () => undefined })
   // @ts-expect-error progress of an operation that sends none

@@ -4,7 +4,7 @@ import type { FleetMember } from './described.js'
 import type { FleetEvent } from './fleet-changes.js'
 import type { FleetState, WorkloadInfo } from './fleet-state.js'
 import { followFleet } from './follow-fleet.js'
-import type { FleetNode, Machine, MachineOptions, Program, ProgramOptions, Workload } from './handle-types.js'
+import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Workload } from './handle-types.js'
 import { createMachine, createProgram, machineNamed, nodeNamed, programNamed, readState, workloadNamed } from './handles.js'
 import { type ImageSource, type UploadOptions, upload } from './upload.js'
 
@@ -13,8 +13,8 @@ import { type ImageSource, type UploadOptions, upload } from './upload.js'
  * with `ERR_CORE_OPERATION`. `get` asks nobody, and gives a handle for the name.
  */
 export interface FleetClient extends AsyncDisposable {
-  readonly machines: { create(options: MachineOptions): Promise<Machine>; get(name: string): Machine }
-  readonly programs: { create(options: ProgramOptions): Promise<Program>; get(name: string): Program }
+  readonly machines: { create(options: MachineOptions): Promise<Machine & Created>; get(name: string): Machine }
+  readonly programs: { create(options: ProgramOptions): Promise<Program & Created>; get(name: string): Program }
   /** The workloads of all kinds. */
   readonly workloads: { list(options?: Cancellable): Promise<readonly WorkloadInfo[]>; get(name: string): Workload }
   readonly nodes: { list(options?: Cancellable): Promise<readonly FleetMember[]>; get(name: string): FleetNode }

@@ -4,8 +4,9 @@ import type { Call, Cancellable } from './call.js'
 import { WORKLOAD_STATUSES, type WorkloadStatusName } from './described.js'
 import { checkOptions, checkTimeout, refusal } from './errors.js'
 import { FleetChanges, type FleetEvent } from './fleet-changes.js'
-import { type FleetState, stateOf } from './fleet-state.js'
+import type { FleetState } from './fleet-state.js'
 import { linkedTo } from './linked-to.js'
+import { watchFleet } from './shared-watch.js'
 
 /** A status to wait for. A workload that has finished is in no list, and so counts as `ended`. */
 export type AwaitedStatus = Exclude<WorkloadStatusName, 'finished'>
@@ -42,31 +43,23 @@ async function* followNode(call: Call, signal: AbortSignal | undefined): AsyncGe
   const news = new Notifier()
   let latest: FleetState | undefined
   let changes: FleetChanges | undefined
-  void call(
-    'fleet-watch',
-    {},
-    {
-      signal: left.signal,
-      onEvent(view) {
-        latest = stateOf(view)
-        news.notify()
-      },
+  using _watching = watchFleet(call, {
+    onState(state) {
+      latest = state
+      news.notify()
     },
-  ).catch((error: unknown) => left.abort(error))
-  try {
-    // Ends with the call, which has no result.
-    for (let shown: FleetState | undefined; ; ) {
-      await news.until(() => latest !== shown, systemClock, changes?.isWaiting ? RETRY_MS : IDLE_MS, left.signal)
-      left.signal.throwIfAborted()
-      shown = latest
-      if (shown === undefined) continue
-      if (changes === undefined) {
-        changes = new FleetChanges(shown)
-        yield { kind: 'state', ...shown }
-      } else yield* changes.next(shown, performance.now())
-    }
-  } finally {
-    left.abort()
+    onError: (error) => left.abort(error),
+  })
+  // Ends with the watch, or when the reader leaves.
+  for (let shown: FleetState | undefined; ; ) {
+    await news.until(() => latest !== shown, systemClock, changes?.isWaiting ? RETRY_MS : IDLE_MS, left.signal)
+    left.signal.throwIfAborted()
+    shown = latest
+    if (shown === undefined) continue
+    if (changes === undefined) {
+      changes = new FleetChanges(shown)
+      yield { kind: 'state', ...shown }
+    } else yield* changes.next(shown, performance.now())
   }
 }
 

@@ -87,6 +87,15 @@ export interface FleetNode {
   undrain(options?: Cancellable): Promise<null>
 }
 
+/** What `create` has done. A workload that runs under that name is kept as it is, so that a script can be run again. */
+export interface Created {
+  readonly isNew: boolean
+  /** Names the options that have had no effect. The client also warns of them. */
+  readonly ignored?: string
+  /** Names the options that wait for the next start of a machine. */
+  readonly pending?: string
+}
+
 /** What a new machine is made of. Without `diskImage`, its node must have a definition or disks of that name. */
 export type MachineOptions = OptionsOf<'run-machine', 'machine' | 'id' | 'digest'> & {
   readonly name: string

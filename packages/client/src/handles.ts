@@ -1,10 +1,11 @@
-import { fromBase64, toBase64 } from '@dwcp/base'
+import { fromBase64, toBase64, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { ArgsOf, Call, Cancellable, OperationName, ResultOf } from './call.js'
 import { checkOptions, refusal } from './errors.js'
 import { type FleetState, stateOf } from './fleet-state.js'
 import { waitForStatus } from './follow-fleet.js'
-import type { FleetNode, Machine, MachineOptions, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
+import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
+import { WITH_EVENTS } from './operations.js'
 import { upload } from './upload.js'
 
 /** Calls an operation with what a handle gives and with its caller's options. The node refuses those that it does not know. */
@@ -16,6 +17,7 @@ async function order<Name extends OperationName>(
 ): Promise<ResultOf<Name>> {
   if (typeof options !== 'object' || options === null) throw refusal(`the options of "${name}" must be an object`)
   const { signal, onProgress, ...args } = options
+  if (onProgress !== undefined && !WITH_EVENTS.includes(name)) throw refusal(`"${name}" tells no progress`)
   const taken = Object.keys(args).find((key) => key in given)
   if (taken !== undefined) throw refusal(`"${taken}" is no option here, since the handle gives it`)
   return Reflect.apply(call, undefined, [name, { ...args, ...given }, { signal, onEvent: onProgress }])
@@ -53,12 +55,11 @@ export function programNamed(call: Call, workload: string): Program {
   }
 }
 
-export async function createProgram(call: Call, { name, module, durable = false, ...options }: ProgramOptions): Promise<Program> {
+export async function createProgram(call: Call, { name, module, durable = false, ...options }: ProgramOptions): Promise<Program & Created> {
   if (typeof name !== 'string') throw refusal('a program needs a "name"')
   if (typeof durable !== 'boolean') checkOptions('durable', durable, ['replicas', 'takeOverMs', 'whenFewer'])
   const given = { ...(durable !== true && durable), id: name, module: module && toBase64(module) }
-  await order(call, durable ? 'run-durable' : 'run', given, options)
-  return programNamed(call, name)
+  return { ...programNamed(call, name), ...created(await order(call, durable ? 'run-durable' : 'run', given, options)) }
 }
 
 export function machineNamed(call: Call, workload: string): Machine {
@@ -95,10 +96,16 @@ export function machineNamed(call: Call, workload: string): Machine {
   }
 }
 
-export async function createMachine(call: Call, { name, diskImage, ...options }: MachineOptions): Promise<Machine> {
+export async function createMachine(call: Call, { name, diskImage, ...options }: MachineOptions): Promise<Machine & Created> {
   const digest = diskImage === undefined ? undefined : await upload(call, diskImage, { isDisk: true, signal: options.signal })
-  const { id } = await order(call, 'run-machine', { machine: name, digest }, options)
-  return machineNamed(call, id)
+  const started = await order(call, 'run-machine', { machine: name, digest }, options)
+  return { ...machineNamed(call, started.id), ...created(started) }
+}
+
+function created({ ignored, isNew = true, pending }: ResultOf<'run'>): Created {
+  // A page has no process.
+  if (ignored !== undefined) (globalThis.process?.emitWarning ?? console.warn)(ignored, 'DwcpWarning')
+  return { isNew, ...withoutUndefined({ ignored, pending }) }
 }
 
 export function nodeNamed(call: Call, node: string): FleetNode {

@@ -114,6 +114,7 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
   await call(x, 'restore', { from: to })
 
   await x.control.wait([{ kind: 'workload', name: 'cart' }])
+  await expect(x.control.wait([{ kind: 'worklod', name: 'cart' }] as never)).rejects.toMatchObject({ code: 'ERR_CONTROL_UNKNOWN' })
   expect(await count(y, 'cart')).toBe(3)
   expect(Buffer.compare(kv.decode((await x.node.request('ledger', kv.get('blob'))).payload).value, BLOB)).toBe(0)
   expect(x.node.ownership.known('ledger')).toMatchObject({ owner: 'y', epoch: 1, keepers: expect.any(Array) })

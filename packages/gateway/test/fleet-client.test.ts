@@ -182,6 +182,38 @@ test('a token keeps its rights, and outside a group no node drains another', asy
   await fails(manage({ dir: join(home, 'x') }).call('undrain'), 'ERR_CLIENT_UNREACHABLE')
 })
 
+test('all waits share one call, and a new one sees the order before it', async () => {
+  let open = 0
+  const counting: typeof fetch = (url, init) => {
+    if (String(url).endsWith('fleet-watch')) init?.signal?.addEventListener('abort', (open++, () => open--))
+    return fetch(url, init)
+  }
+  await using fleet = connect({ urls: api.url, token, fetch: counting })
+  const waits = Array.from({ length: 20 }, () => fleet.programs.get('awaited').waitFor('stopped'))
+  const program = await fleet.programs.create({ name: 'awaited', module, durable: true })
+  await program.waitFor('running')
+  expect(open).toBe(1)
+  expect(await fleet.programs.create({ name: 'awaited', module, durable: true })).toMatchObject({ isNew: false })
+  await program.stop()
+  expect(await program.waitFor(['running', 'stopped'])).toBe('stopped')
+  await Promise.all(waits)
+  await expect.poll(() => open, WAIT).toBe(0)
+  await fails(program.end({ onProgress: () => undefined } as never), 'ERR_CORE_OPERATION', 'tells no progress')
+  await program.end()
+})
+
+test('a wait ends when its token is revoked, before the next beat of its stream', async () => {
+  await using viewer = connect({ urls: api.url, token: await tokenFor('viewer', 'viewer') })
+  const waiting = fails(viewer.workloads.get('never').waitFor('running', { timeoutMs: 9000 }), 'ERR_GATEWAY_TOKEN')
+  await viewer.workloads.get('never').waitFor('ended')
+  await Promise.all([manage(a).call('token.revoke', { name: 'viewer' }), waiting])
+})
+
+test('the burial of a node that runs has one code on each way', async () => {
+  for (const fleet of [manage(a), manage({ dir: join(home, 'a') }), connect({ urls: api.url, token })])
+    await fails(fleet.call('group.bury', { node: 'b' }), 'ERR_CORE_NODE_RUNNING')
+})
+
 async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1')
   await once(server, 'listening')

@@ -17,7 +17,8 @@ export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   after(delayMs, callback) {
     const timer = setTimeout(callback, Math.min(delayMs, LONGEST_TIMER_MS))
-    timer.unref()
+    // In a browser it is a number.
+    if (typeof timer === 'object') timer.unref()
     return { [Symbol.dispose]: () => clearTimeout(timer) }
   },
 }

@@ -20,7 +20,8 @@ const Text = v.pipe(v.string(), v.minLength(1), v.maxLength(256))
 const Maybe = v.optional(v.string())
 const Flag = v.optional(v.boolean())
 const upTo = (min: number, max: number): v.GenericSchema<number> => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
-const Named = { kind: v.string(), name: v.string() }
+const Kind = v.pipe(Text, v.description('SpecKind'))
+const Named = { kind: Kind, name: v.string() }
 const State = { status: v.optional(StatusName), state: v.string(), why: v.string(), node: Maybe }
 const Fulfilment = {
   ...State,
@@ -91,7 +92,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     'spec.history': defineOperation({
       summary: 'Gives the kept revisions of a spec, oldest first.',
       ...confined,
-      args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
+      args: v.object({ kind: v.optional(Kind, 'workload'), name: Text }),
       result: v.object({ ...Named, revisions: v.array(Revision) }),
       async handle(args, { signal, tenant }) {
         await store.reach(0, signal)
@@ -103,7 +104,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       summary:
         'Applies a former revision of a spec again, as a new one. Without `to`, that is the newest which differs and has not halted. Workloads keep their state.',
       ...deploying,
-      args: v.object({ kind: v.optional(Text, 'workload'), name: Text, to: v.optional(upTo(1, Number.MAX_SAFE_INTEGER)), dryRun: Flag }),
+      args: v.object({ kind: v.optional(Kind, 'workload'), name: Text, to: v.optional(upTo(1, Number.MAX_SAFE_INTEGER)), dryRun: Flag }),
       result: v.object({ ...Applied, to: v.number() }),
       handle: (args, call) => rollBack(parts, args, call),
     }),
@@ -112,7 +113,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       summary:
         'Deletes a spec. The loop ends its workloads, and deletes their state. `stays` names those that a lower `count` has left behind, which run on. With the `basis` of a dry run, it refuses if the spec or its workloads are others by now.',
       ...deploying,
-      args: v.object({ kind: v.optional(Text, 'workload'), name: Text, basis: v.optional(Text) }),
+      args: v.object({ kind: v.optional(Kind, 'workload'), name: Text, basis: v.optional(Text) }),
       newArguments: ['basis'],
       result: v.object({ stays: Maybe, destroys: Maybe }),
       preview: (args, call) => previewDeletion(parts, args, call),
@@ -122,7 +123,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     'spec.list': defineOperation({
       summary: 'Lists the specs, with the status of each. `left` has the workloads that a lower `count` has left behind.',
       ...confined,
-      args: v.object({ kind: v.optional(Text), name: v.optional(Text) }),
+      args: v.object({ kind: v.optional(Kind), name: v.optional(Text) }),
       result: v.object({
         specs: v.array(v.object({ ...Named, spec: SpecSchema, ...Fulfilment })),
         leader: Maybe,

@@ -3,6 +3,7 @@ import type { OperationCall } from '@dwcp/core'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import type { Memo, StoredSpec } from '../plan/plan-types.js'
+import { KINDS } from '../specs/check-specs.js'
 import { isImageVersion } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { digestOfSpec } from '../store/contents.js'
@@ -53,6 +54,9 @@ export async function waitForSpecs(
     isOwnSpec(tenant, spec) ? contents.spec(spec.kind, spec.name) : undefined
   const whyReplaced = (): string | undefined => named.map((spec) => whyNotAwaited(spec, storedOf(spec))).find(Boolean)
   await store.reach(0, signal)
+  // It would pass for one that was deleted.
+  const misspelt = named.find(({ kind }) => !Object.hasOwn(KINDS, kind))
+  if (misspelt !== undefined) throw unknownSpec(parts, misspelt.kind, misspelt.name, tenant)
   // Another member may have written the spec a moment ago.
   if (whyReplaced() !== undefined || !named.every(storedOf)) await store.sync(signal)
   for (const spec of named.filter((one) => storedOf(one) === undefined && one.digest === undefined && !one.isDeleted)) {

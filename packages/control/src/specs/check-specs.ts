@@ -188,8 +188,11 @@ const CloudInit = v.pipe(
   v.metadata({ entries: SEED_KEYS }),
 )
 
+/** What a spec declares. */
+export type SpecKind = Spec['kind']
+
 /** The schema of each kind of spec. */
-export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
+export const KINDS: Readonly<Record<SpecKind, v.GenericSchema<unknown, Spec>>> = {
   workload: fields({
     kind: v.literal('workload'),
     name: Name,

@@ -1,4 +1,4 @@
-import { type Clock, DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { kindOnWire } from '../kinds/kind-names.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -160,12 +160,13 @@ export function whyNoRoom(
 
 export const mebibytes = ({ memoryBytes }: NodeResources): number => Math.round(memoryBytes / 2 ** 20)
 
-export function noRoom(workload: WorkloadId, refused: Readonly<Record<NodeId, string>>): DwcpError {
+/** @param cause - Why the one node that was asked cannot run the workload, whatever room it has. */
+export function noRoom(workload: WorkloadId, refused: Readonly<Record<NodeId, string>>, cause?: unknown): DwcpError {
   const reasons = Object.entries(refused).map(([node, why]) => `${node}: ${why}`)
   const text = `${reasons.slice(0, 10).join('; ') || 'the fleet has no other node'}${reasons.length > 10 ? '; …' : ''}`
   return new DwcpError('ERR_CORE_NO_ROOM', `there is no place for ${workload} (${text})`, {
     retryable: true,
-    details: { workload, refused },
+    details: { workload, refused, ...(isDwcpError(cause) && { causeCode: cause.code }) },
   })
 }
 

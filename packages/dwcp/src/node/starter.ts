@@ -136,7 +136,9 @@ export class Starter {
   }
 
   #inspectOrRefuse(launch: Launch): Promise<Launch> {
-    return this.#inspect(launch).catch((error: unknown) => Promise.reject(noRoom(launch.workload, { [this.#self]: messageOf(error) })))
+    return this.#inspect(launch).catch((error: unknown) =>
+      Promise.reject(noRoom(launch.workload, { [this.#self]: messageOf(error) }, error)),
+    )
   }
 
   async #runHere(launch: Launch, asksFleet: boolean, signal: AbortSignal | undefined): Promise<WorkloadStatus> {

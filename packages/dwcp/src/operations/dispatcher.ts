@@ -8,6 +8,7 @@ import {
   guarded,
   isRecord,
   warnApplication,
+  warnOfUnknown,
   withoutUndefined,
 } from '@dwcp/base'
 import { DwcpError, type Principal } from '@dwcp/interface'
@@ -37,6 +38,7 @@ const Subject = v.object({ workload: v.string() })
 const OnBehalfOf = v.object({ nodeId: Name, roles: v.array(Name), domain: v.picklist(['trusted', 'untrusted']) })
 const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.optional(OnBehalfOf), isStrict: v.optional(v.boolean()) })
 
+const CALLER = 'principal user role tenant trace signal onEvent onWarning isStrict query'
 /** These arguments only name things. All others may hold a secret or a payload. */
 const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
 
@@ -84,6 +86,7 @@ export class Dispatcher implements NodeOperations {
     checkString('name', name)
     checkObject('caller', caller)
     checkSignal(caller.signal)
+    warnOfUnknown('operations.call', caller, [CALLER], this.#parts().context.logger)
     const entry = this.#table.get(name)
     if (entry === undefined)
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)

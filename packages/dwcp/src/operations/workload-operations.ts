@@ -8,7 +8,7 @@ import { parseAddress } from '../links/peer-directory.js'
 import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
-import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, Status, Text } from './entry/schemas.js'
+import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, StartedStatus, Status, Text } from './entry/schemas.js'
 import { throttle } from './entry/throttle.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 
@@ -92,7 +92,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ...DEPLOY,
     args: Run,
     newArguments: ['env'],
-    result: Status,
+    result: StartedStatus,
     handle: (args, context) => run(args, context),
   }),
 
@@ -101,7 +101,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ...DEPLOY,
     newArguments: ['env'],
     args: v.object({ ...Run.entries, ...Durable.entries }),
-    result: Status,
+    result: StartedStatus,
     handle: ({ replicas, takeOverMs, whenFewer, ...args }, context) =>
       run(args, context, withoutUndefined({ replicas, takeOverMs, whenFewer })),
   }),
@@ -121,7 +121,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       digest: v.optional(Digest),
       ...MachineOptions.entries,
     }),
-    result: Status,
+    result: StartedStatus,
     handle({ machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit, ...options }, context) {
       const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit })
       // They choose the ports of the host and the size of the machine.

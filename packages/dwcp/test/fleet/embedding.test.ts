@@ -33,6 +33,7 @@ test('an option that would be ignored gets a warning, in the log or else of the 
   await a.run(await loadWorkload('kv'), { id: 'store', durabel: true } as object)
   await expect(a.run({ machine: 'db', durable: true, memroy: '2GiB' })).rejects.toThrow('--machines')
   await expect(a.migrate('store', 'b', { downtime: 5 } as object)).rejects.toThrow('knows no node')
+  await a.operations.call('status', {}, { tennant: 'shop' } as object)
   expect(nodes.warnings.filter((one) => / option |ignores/.test(one))).toEqual([
     'a: startNode has no option "grop": did you mean "group"?',
     'a: "listen" of startNode has no option "prot": did you mean "port"?',
@@ -40,6 +41,7 @@ test('an option that would be ignored gets a warning, in the log or else of the 
     'a: the machine of run has no option "memroy": did you mean "memory"?',
     'a: run ignores "durable" in its first argument: give it in the second, as in run(what, { durable })',
     'a: migrate has no option "downtime": did you mean "downtimeMs"?',
+    'a: operations.call has no option "tennant": did you mean "tenant"?',
   ])
   const quiet = await nodes.start('quiet', { logger: silentLogger })
   await quiet.operations.call('status', { verbosely: true })
@@ -75,6 +77,10 @@ test('a listener that rejects and a logger that throws are reported, and the nod
   await a.operations.call('migrate', { workload: 'one', to: 'b', exceedDowntime: true, unknown: true }, caller)
   await a.migrate('two', 'b', { exceedDowntime: true, onProgress: failing('migrate') })
   await a.drain({ onProgress: failing('drain') })
+  using _check = b.reportProblems(failing('check') as () => [])
+  expect(await b.operations.call('status')).toMatchObject({
+    problems: expect.arrayContaining([expect.objectContaining({ kind: 'check' })]),
+  })
   const players = a.state.map('players')
   using _listening = players.onChange(failing('state'))
   players.set('ann', 1)

@@ -36,3 +36,35 @@ test('a machine is made from an image, and its handle takes each order', {
   // What the node passes on by itself must not be taken for a mistake of the application.
   expect(warn).not.toHaveBeenCalled()
 })
+
+test('a client hears what a start has ignored or cannot do, and never that a paused machine runs', {
+  timeout: 120_000,
+  skip: host.problem !== undefined,
+}, async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  const a = await openSite('a')
+  const b = await openSite('b', { node: { join: [a.node.address] } })
+  await expect.poll(() => a.node.fleet.supports('b', 'followed-calls'), { timeout: 30_000 }).toBe(true)
+  const [fleet, atB] = [manage(a.node), manage(b.node)]
+  const small = { diskImage: new Uint8Array(1 << 20), memory: '16MiB' }
+  const vm = await fleet.machines.create({ name: 'idle', ...small })
+  await vm.pause()
+  expect(await fleet.machines.create({ name: 'idle', ...small, on: 'b' })).toMatchObject({ isNew: false })
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('it stays on a'), 'DwcpWarning']])
+
+  await atB.machines.get('idle').waitFor('paused')
+  const runs = atB.machines.get('idle').waitFor('running')
+  await vm.migrate('b', { exceedDowntime: true })
+  expect(await vm.waitFor(['running', 'paused'])).toBe('paused')
+  await Promise.all([atB.close(), expect(runs).rejects.toMatchObject({ code: 'ERR_CLIENT_CLOSED' })])
+  await vm.end()
+
+  const reasonOf = (call: Promise<unknown>): Promise<unknown> => call.catch(({ details }) => details.reason)
+  await fleet.programs.create({ name: 'store', program: 'kv' })
+  expect(await reasonOf(fleet.machines.create({ name: 'store', ...small }))).toBe('name-taken')
+  expect(await reasonOf(fleet.machines.create({ name: 'web', ...small, ports: [`${a.node.address.port}:80`] }))).toBe('port-in-use')
+  expect(await reasonOf(fleet.machines.get('none').deleteDisks())).toBe('missing')
+  for (const at of [fleet, manage(b.node)])
+    await expect(at.machines.create({ name: 'none', on: 'b' })).rejects.toMatchObject({ code: 'ERR_MACHINE_DEFINITION', retryable: false })
+})

@@ -1,11 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { checkObject, isRecord, LinkedAbort } from '@dwcp/base'
+import { checkObject, every, isRecord, LinkedAbort } from '@dwcp/base'
 import type { OperationCaller } from '@dwcp/core'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { failureOf, send, sendFailure } from '../http/answers.js'
 import { EventStream } from '../http/event-stream.js'
 import { MAX_CALL_BYTES, parseBody, readBody } from '../http/requests.js'
+
+const CHECK_MS = 1000
 
 /** An operation for a caller who was admitted. */
 export interface OperationRoute {
@@ -14,7 +16,7 @@ export interface OperationRoute {
   readonly maxBodyBytes?: number
   /** Cancels the operation. */
   readonly signal?: AbortSignal
-  /** Is called every ten seconds while events are streamed, and ends them by rejecting. */
+  /** Is called each second while events are streamed, and ends them by rejecting. */
   readonly check?: () => Promise<unknown>
   readonly clock?: Clock
 }
@@ -42,7 +44,8 @@ export async function answerOperation(request: IncomingMessage, response: Server
       JSON.stringify(warnings.length > 0 && isRecord(result) ? { warnings, ...result } : (result ?? null))
     if (!request.headers.accept?.includes('text/event-stream'))
       return send(response, 200, jsonOf(await route.call(args, { signal: left.signal, onWarning })))
-    using stream = new EventStream(response, { clock, closing: left.signal }, check)
+    using stream = new EventStream(response, { clock, closing: left.signal })
+    using _checks = check && every(clock, CHECK_MS, () => void check().catch((error: unknown) => left.abort(error)))
     const onEvent: OperationCaller['onEvent'] = (event, { isDroppable }) =>
       isDroppable && stream.isFull ? undefined : stream.write(`data: ${JSON.stringify(event)}\n\n`)
     const result = await route.call(args, { signal: stream.signal, onEvent, onWarning })

@@ -24,6 +24,11 @@ export function namingFullDisk(error: unknown, id: string, folder: string): unkn
   return machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${id}, since the disk of ${folder} is full: make room`, error)
 }
 
+/** The error for a port that a machine cannot have. */
+export function portError(message: string, isInUse: boolean, cause?: unknown): DwcpError<MachineErrorCode> {
+  return new DwcpError('ERR_MACHINE_HOST', message, { cause, details: isInUse ? { reason: 'port-in-use' } : {} })
+}
+
 export function snapshotError(reason: 'name-taken' | 'too-many' | 'missing' | 'damaged', message: string): DwcpError<MachineErrorCode> {
   return new DwcpError('ERR_MACHINE_SNAPSHOT', message, { details: { reason } })
 }

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { disposable, messageOf } from '@dwcp/base'
+import { disposable, isAddressInUse, messageOf } from '@dwcp/base'
 import type { GuestNetwork, GuestNetworkSite, GuestPorts, WorkloadId } from '@dwcp/interface'
 import type { MachineDefinition } from './definition.js'
-import { machineError } from './errors.js'
+import { machineError, portError } from './errors.js'
 import { imageName, isImageName } from './image-definition.js'
 import { isInlineName } from './inline-definition.js'
 import type { MachineRecord } from './machine-files.js'
@@ -56,7 +56,7 @@ export class MachineSwitch {
       await once(server.listen({ host, port }), 'listening').catch((error: unknown) => {
         const holder = this.#fleet?.doors().find((door) => door.ports.some((one) => one.port === port))?.workload
         const why = holder === undefined ? `cannot be used: ${messageOf(error)}` : `is in use by ${holder}`
-        throw machineError('ERR_MACHINE_HOST', `the port ${port} ${why}`, error)
+        throw portError(`the port ${port} ${why}`, isAddressInUse(error), error)
       })
       await once(server.close(), 'close')
     }
@@ -129,7 +129,7 @@ export class MachineSwitch {
           hasFile(definition.name) && this.#fleet.isShared(definition.name, id)
             ? `another machine runs with ${definition.file}, so copy that file to NAME.json, name other "ports" there, and run dwcp start --machine NAME --id ${id}`
             : `free that port, or name another ${where}, as in "16379:6379"`
-        throw machineError('ERR_MACHINE_HOST', `${id} cannot start, since ${problem}: ${advice}`)
+        throw portError(`${id} cannot start, since ${problem}: ${advice}`, door.hasPortInUse)
       }
       await sleep(10 * POLL_MS)
     }

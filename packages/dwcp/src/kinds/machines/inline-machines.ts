@@ -74,6 +74,7 @@ async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Opt
     const { ignored } = (await change(withoutUndefined({ disk, disks })).catch(() => undefined)) ?? {}
     return { ...started, ...withoutUndefined({ ignored }) }
   }
+  if (running.kind !== MACHINE_KIND) throw nameTaken(id, `it is a program on ${running.node}; end it there`)
   return asFound(running, options, await change(inline))
 }
 

@@ -33,6 +33,12 @@ const STATUS = {
   durable: v.optional(Described('DurableStatus')),
 }
 export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.object(STATUS)
+export const StartedStatus: v.GenericSchema<unknown, { readonly id: string }> = v.object({
+  ...STATUS,
+  isNew: Flag,
+  ignored: v.optional(v.string()),
+  pending: v.optional(v.string()),
+})
 export const UpgradedStatus: v.GenericSchema<unknown, { readonly id: string; readonly isDryRun?: boolean | undefined }> = v.object({
   ...STATUS,
   upgrade: v.optional(Described('UpgradeReport')),
@@ -47,11 +53,17 @@ type PlacementEntries = {
   >
 }
 
+/** It lets any key pass, since a start has a better message for a wrong one. */
+const Demand = v.pipe(
+  v.record(v.string(), Amount),
+  v.metadata({ jsonSchema: { type: 'object', properties: { cpuMilli: { type: 'number' }, memoryBytes: { type: 'number' } } } }),
+)
+
 /** The name of a new workload, and where it may run. */
 export const Placement: v.ObjectSchema<PlacementEntries, undefined> = v.object({
   id: v.optional(Text),
   on: v.optional(Text),
-  demand: v.optional(v.record(v.string(), Amount)),
+  demand: v.optional(Demand),
   nodeLabels: v.optional(v.record(v.string(), v.string())),
   domain: v.optional(v.picklist(['trusted', 'any'])),
 })

@@ -24,6 +24,7 @@ interface Listener extends PublishedPort {
   server?: Server | undefined
   problem?: string | undefined
   isContested?: boolean
+  isInUse?: boolean
   /** The port that it has, or had last. One that the system has chosen is tried first when it listens again. */
   boundPort: number
 }
@@ -49,6 +50,11 @@ export class Door {
 
   constructor(parts: DoorParts) {
     this.#parts = parts
+  }
+
+  /** Whether one of its ports is closed because another process or machine has it. */
+  get hasPortInUse(): boolean {
+    return this.#wanted.some(({ isInUse, problem }) => problem !== undefined && isInUse)
   }
 
   get status(): DoorStatus {
@@ -160,6 +166,7 @@ export class Door {
       const rival = codeOf(error) === 'EADDRINUSE' ? this.#rivalFor(listener) : undefined
       const problem = `${writeAddress({ host, port })} ${rival ?? WHY_NOT[codeOf(error) ?? ''] ?? `cannot be used: ${messageOf(error)}`}`
       listener.isContested = rival !== undefined
+      listener.isInUse = codeOf(error) === 'EADDRINUSE'
       if (problem !== listener.problem) this.#parts.onProblem(problem)
       listener.problem = problem
       return

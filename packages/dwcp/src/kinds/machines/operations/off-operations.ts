@@ -157,7 +157,8 @@ function chooseDisks(
         isAbandoned: !answered.has(disks.node) && disks.node !== mayRunOn && (isLost || isRevoked(disks.node, context.options)),
       }))
     const options = { details: { workload } }
-    if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, options)
+    const missing = { details: { workload, reason: 'missing' } }
+    if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, missing)
     for (const { disks, isAbandoned, isNewest, isSilent } of chosen) {
       // Without the newest disks, their copies are all that is left.
       if (isNewest && isSilent && !isAbandoned) throw silentError(disks)

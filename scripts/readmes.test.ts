@@ -43,7 +43,7 @@ test.each(programs)('the first program of $name prints something, warns of nothi
   expect(said).not.toContain('Warning')
 })
 
-test('the program for HDE in the guide to files closes its files', () => {
-  const code = blockOf(join(root, 'docs', 'guides', 'files.md'), 'mjs save=delta.mjs') ?? 'missing'
+test('the program for HDE in the main README closes its files', () => {
+  const code = blockOf(join(root, 'README.md'), 'mjs save=delta.mjs') ?? 'missing'
   expect(run(code, { 'old.img': 'old', 'new.img': 'new' })).toEqual({ status: 0, said: '' })
 })

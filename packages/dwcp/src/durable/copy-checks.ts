@@ -204,6 +204,8 @@ export class CopyChecks {
         findings.push(...(await this.#check(id, { depth, isOrdered, round, pace, canAsk, signal: ending.signal })))
       } catch (error) {
         signal.throwIfAborted()
+        // A copy that is no longer needed may be deleted while it is read.
+        if (this.#life.stores.get(id) === undefined && !this.#parts.disks()?.isResting(id)) continue
         logger.debug({ workload: id, error }, 'a copy could not be checked')
         findings.push({ workload: id, node: self, outcome: 'not verified', reason: messageOf(error) })
       }

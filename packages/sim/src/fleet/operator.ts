@@ -5,8 +5,8 @@ import type { Scene } from './run-state.js'
 /** The lines in which `recover` and `replace` say that a workload loses answers. */
 const LOSS = /^(\S+) (is lost|loses its last answers)(?:.*the last backup is of (\S+),)?/gm
 const DOUBT = /^(.+) may lack the answers since (\S+):/gm
-/** A command in quotes that has no placeholder. Those that give something up are decisions, and no advice. */
-const ADVICE = /"dwcp (?!end|delete|drain"|cluster (?:recover|bury|remove|replace))([a-z][^"A-Z]*)"/g
+/** A command in quotes that has no placeholder. Those that give something up are decisions, and `trust add` is only told what to get. */
+const ADVICE = /"dwcp (?!end|delete|drain"|trust add"|cluster (?:recover|bury|remove|replace))([a-z][^"A-Z]*)"/g
 /** The exit code for a command line that is wrong. */
 const USAGE = 2
 /** The hosts' clocks differ by less. */

@@ -81,7 +81,12 @@ export class FleetStatuses {
     const epochs = new Map(all.flatMap(({ epoch, id }) => (ownership.known(id)?.epoch === epoch ? [[id, epoch]] : [])))
     const isReplaced = ({ durable, epoch, id, node }: PublishedWorkload): boolean =>
       hasGroup && durable !== undefined && node !== self && epoch < (epochs.get(id) ?? 0) && view.metadata(node)?.isInGroup === true
-    return all.filter((one) => !isReplaced(one)).map((one) => ({ ...one, status: this.#statusOf(one) }))
+    // A former owner that restarts beside its guest lists that with the group's epoch, until it has ended it.
+    const isOwners = ({ epoch, id, node }: PublishedWorkload): boolean => ownership.known(id)?.owner === node && epochs.get(id) === epoch
+    const owned = new Set(hasGroup ? all.filter(isOwners).map(({ id }) => id) : [])
+    const isDouble = (one: PublishedWorkload): boolean =>
+      owned.has(one.id) && epochs.get(one.id) === one.epoch && !isOwners(one) && view.metadata(one.node)?.isInGroup === true
+    return all.filter((one) => !isReplaced(one) && !isDouble(one)).map((one) => ({ ...one, status: this.#statusOf(one) }))
   }
 
   /** The workloads that are off. One whose disks are moving is also among the published ones, which tell more. */

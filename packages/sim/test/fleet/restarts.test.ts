@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import type { NodeHost } from '../../src/fleet/node-host.ts'
 import type { Run } from '../../src/fleet/run-state.ts'
 import { passes, RUN_MS } from './products.ts'
+import { withTrio } from './trio.ts'
 
 test('a program that has ended with its node does not count as running when that node is back', { timeout: RUN_MS }, async () => {
   const ending = async ({ fleet }: Run): Promise<void> => {
@@ -19,3 +20,19 @@ test('a program that has ended with its node does not count as running when that
   const steps = [{ do: 'settle' }, { do: 'start', on: 'n0', as: { kind: 'program', isDurable: false } }, { do: 'settle' }] as const
   await passes({ fleet: { nodes: 3 }, steps }, { ending })
 })
+
+test('a machine that has failed over is not listed on its former owner when that is back', { timeout: RUN_MS }, () =>
+  withTrio({ kind: 'machine' }, async (trio) => {
+    const places = (): unknown =>
+      trio.c.peek((node) =>
+        Object(node)
+          .fleet.workloads()
+          .map(({ node: place }: { node: string }) => place),
+      )
+    trio.fault('kill', 'a')
+    await trio.pass(10_000)
+    expect(places()).toEqual([trio.b.name])
+    trio.end()
+    for (let ms = 0; ms < 3000; ms += 5) expect(await trio.run.fleet.simulation.sleep(5).then(places)).toEqual([trio.b.name])
+  }),
+)

@@ -1,7 +1,8 @@
 // Reaches the HTTP API. This file is also bundled for pages, which may lack `Symbol.dispose`, so it has no `using`.
-import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
+import { LinkedAbort, unlessAborted } from '@dwcp/base'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
 import { isClosing } from './errors.js'
+import { pause } from './pause.js'
 
 /** How the nodes are called. */
 export interface ApiAccess {
@@ -10,8 +11,8 @@ export interface ApiAccess {
   /** Sends the requests, as through a proxy or with a private authority. It must not repeat them. @defaultValue the global one */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined
   /**
-   * How long a node may send nothing during a call. A node at work sends a sign every 10 s, so a call may take any time unless this is
-   * less than that. @defaultValue 30000
+   * How long a node may send nothing during a call. It sends a sign every 10 s during an operation or a feed, which may therefore take any
+   * time. `request` and `invoke` must be answered within this. @defaultValue 30000
    */
   readonly timeoutMs?: number | undefined
 }
@@ -137,7 +138,7 @@ export function openApi(urls: readonly string[], policy: ApiPolicy): Api {
         if (!repeats || isOutcomeUnknown || isAnswer(cause) || request.signal?.aborted || tries === servers.length + FURTHER_TRIES)
           throw error
       }
-      if (tries >= servers.length) await sleep(systemClock, PAUSE_MS, request.signal)
+      if (tries >= servers.length) await pause(PAUSE_MS, request.signal)
     }
   }
 }

@@ -1,6 +1,6 @@
 import { type ApiAccess, openApi } from './api.js'
-import { callOperation, type WorkloadCalls, workloadCalls } from './api-calls.js'
-import { checkOptions, checkTimeout, noAnswer } from './errors.js'
+import { type ApiWorkloadOptions, callOperation, type WorkloadCalls, workloadCalls } from './api-calls.js'
+import { checkOptions, checkTimeout, noAnswer, refusal } from './errors.js'
 import { type FleetClient, fleetClientOver } from './fleet-client.js'
 import { linkedTo } from './linked-to.js'
 
@@ -39,11 +39,13 @@ export function connect(options: ConnectOptions): HttpFleetClient {
     ...fleetClientOver((name, json, given) => callOperation(api, `strict/${encodeURIComponent(name)}`, json, given), closing),
     async request(workload, payload, given = {}) {
       checkOptions('request', given, ['signal', 'idempotencyKey'])
+      checkKey(given)
       using abort = linkedTo(closing.signal, given.signal)
       return await calls.request(workload, payload, { ...given, signal: abort.signal })
     },
     async invoke(workload, method, args, given = {}) {
       checkOptions('invoke', given, ['signal', 'idempotencyKey', 'object'])
+      checkKey(given)
       using abort = linkedTo(closing.signal, given.signal)
       return await calls.invoke(workload, method, args, { ...given, signal: abort.signal })
     },
@@ -53,4 +55,9 @@ export function connect(options: ConnectOptions): HttpFleetClient {
       yield* calls.follow(workload, feed, { ...given, signal: abort.signal })
     },
   }
+}
+
+/** `fetch` would refuse it in a way that cannot be told from a lost answer. */
+function checkKey({ idempotencyKey = '' }: ApiWorkloadOptions): void {
+  if (/[^ -\xff]/.test(idempotencyKey)) throw refusal('"idempotencyKey" travels in a header, so it must be Latin-1: use encodeURIComponent')
 }

@@ -1,4 +1,4 @@
-import { Notifier, sleep } from '@dwcp/base'
+import { Notifier } from '@dwcp/base'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import type { Call, Cancellable } from './call.js'
 import { WORKLOAD_STATUSES, type WorkloadStatusName } from './described.js'
@@ -6,6 +6,7 @@ import { checkOptions, checkTimeout, refusal } from './errors.js'
 import { FleetChanges, type FleetEvent } from './fleet-changes.js'
 import type { FleetState } from './fleet-state.js'
 import { linkedTo } from './linked-to.js'
+import { pause } from './pause.js'
 import { watchFleet } from './shared-watch.js'
 
 /** A status to wait for. A workload that has finished is in no list, and so counts as `ended`. */
@@ -33,7 +34,7 @@ export async function* followFleet(call: Call, options: Cancellable = {}): Async
       if (last === undefined || !isDwcpError(error) || !error.retryable || options.signal?.aborted) throw error
       if (last.kind !== 'gap') yield (last = { kind: 'gap', error })
     }
-    await sleep(systemClock, RETRY_MS, options.signal)
+    await pause(RETRY_MS, options.signal)
   }
 }
 

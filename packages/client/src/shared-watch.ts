@@ -36,7 +36,7 @@ class SharedWatch {
   add(follower: Follower): Disposable {
     this.#followers.set(follower, this.#calls + 1)
     this.#callIfDue()
-    return disposable(() => void (this.#followers.delete(follower) && this.#followers.size === 0 && this.#end()))
+    return disposable(() => this.#remove(follower))
   }
 
   #callIfDue(): void {
@@ -56,17 +56,24 @@ class SharedWatch {
       for (const [follower, first] of this.#followers) if (first <= number) follower.onState(state)
     }
     this.#call('fleet-watch', {}, { signal: own.signal, onEvent }).catch((error: unknown) => {
-      if (!own.signal.aborted) for (const follower of this.#end()) follower.onError(error)
+      if (own.signal.aborted) return
+      // The other call may be at a node that is well.
+      const isNext = this.#next === own
+      if (isNext) this.#next = undefined
+      for (const [follower, first] of this.#followers) if (isNext ? first === number : first <= number) this.#fail(follower, error)
+      this.#callIfDue()
     })
   }
 
-  /** @returns those who have followed until now */
-  #end(): readonly Follower[] {
-    const followers = [...this.#followers.keys()]
+  #fail(follower: Follower, error: unknown): void {
+    this.#remove(follower)
+    follower.onError(error)
+  }
+
+  #remove(follower: Follower): void {
+    if (!this.#followers.delete(follower) || this.#followers.size > 0) return
     for (const call of [this.#current, this.#next]) call?.abort()
     this.#current = undefined
     this.#next = undefined
-    this.#followers.clear()
-    return followers
   }
 }

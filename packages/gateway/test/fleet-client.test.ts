@@ -257,6 +257,24 @@ test('when a gateway closes, its orders have an unknown outcome, and the events 
   expect(counts.begun).toBe(1)
 })
 
+test('a wait that begins as the shared call breaks goes on to the next URL', async () => {
+  const first = await serveApi(a)
+  const broken = new AbortController()
+  let watches = 0
+  const late: typeof fetch = async (url, init) => {
+    if (++watches === 2) await once(broken.signal, 'abort')
+    return fetch(url, init)
+  }
+  const fleet = connect({ urls: [first.url, api.url], token, fetch: late })
+  const events = await eventsOf(fleet)
+  const waiting = fleet.workloads.get('never').waitFor('ended')
+  await first.close()
+  await expect.poll(() => events.map(({ kind }) => kind), WAIT).toContain('gap')
+  broken.abort()
+  expect(await waiting).toBe('ended')
+  await fails(fleet.invoke('w', 'm', [], { idempotencyKey: 'заказ' }), 'ERR_CORE_OPERATION', 'Latin-1')
+})
+
 test('a durable program stays the same handle through a move, a stop and a failover', async () => {
   const fleet = manage(a)
   const program = await fleet.programs.create({ name: 'ledger', module, on: 'b', durable: { replicas: 2, takeOverMs: 2_000 } })

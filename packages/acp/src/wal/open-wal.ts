@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { checkBoolean, checkNumber, checkObject, checkString } from '@dwcp/base'
+import { checkBoolean, checkNumber, checkObject, checkString, makeDirectory } from '@dwcp/base'
 import { openSyncWriter } from '@dwcp/native-rdma/file'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import { type Disk, DiskThread } from './disk.js'
@@ -46,6 +46,8 @@ export async function openWal(directory: string, options: WalOptions = {}): Prom
     if (created !== undefined) await thread.run(parentsOf(resolve(directory), resolve(created)).map((parent) => ['syncDirectory', parent]))
     const names = await readdir(directory)
     const segments = numbersOf(names, '.wal')
+    // The process that has made the directory may have been killed before that sync.
+    if (created === undefined && segments.length === 0) await makeDirectory(directory)
     const { former, lastBatch, replay } = await readSegments(directory, segments)
     if (lastBatch) await settleEnd(join(directory, segmentName(former.number)), lastBatch, thread)
     const used = new Set([...replay.logs.values()].flatMap(({ snapshot }) => snapshot?.file ?? []))

@@ -1,5 +1,5 @@
 import { type FileHandle, link, open, readdir, rm } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { isSystemError, makeDirectory, messageOf, replaceFile, SerialQueue, syncDirectory, writeAgain, writeAll } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
 import { stateError } from '../errors.js'
@@ -178,7 +178,7 @@ export class RecordLog {
     const records = this.#source.snapshot()
     await this.#closeFile()
     // An earlier process may have made the directory, and ended before its sync.
-    if (this.#endOffset === undefined && !(await makeDirectory(this.#directory))) await syncDirectory(dirname(this.#directory))
+    if (this.#endOffset === undefined) await makeDirectory(this.#directory)
     let endOffset = 0
     const write = async (file: FileHandle): Promise<void> => {
       endOffset = await writeFrames(file, HEADER_BYTES, records)

@@ -2,7 +2,7 @@ import { mkdir, open, rename, symlink, writeFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { DwcpError } from '@dwcp/interface'
-import { codeOf, isSystemError } from '../error-text.js'
+import { codeOf, ignoring, isSystemError } from '../error-text.js'
 import { system } from './system.js'
 
 /** The pauses between the attempts of a rename, about 1.3 s in all. Virus scanners and indexers hold a new file for less. */
@@ -22,21 +22,26 @@ export async function syncDirectory(path: string): Promise<void> {
   }
 }
 
+/** The directories whose names this process has synced. Further ones are synced each time. */
+const storedDirectories = new Set<string>()
+const STORED_MAX = 1024
+
 /**
  * Makes a directory and its missing parents, and puts their names on stable storage. Without that, a power failure may take all files in
- * them, however well those were synced.
+ * them, however well those were synced. One that exists may be of a process that was killed before its sync, so each process syncs it once.
  *
  * @returns whether it is new
  */
 export async function makeDirectory(path: string, mode = 0o777): Promise<boolean> {
   const first = await mkdir(path, { recursive: true, mode })
-  if (first === undefined) return false
-  for (let made = resolve(path); made.length >= resolve(first).length && made !== dirname(made); made = dirname(made))
-    await syncDirectory(dirname(made)).catch((error: unknown) => {
-      // A user may be allowed to write to a directory, and not to open it.
-      if (!isSystemError(error, 'EACCES', 'EPERM')) throw error
-    })
-  return true
+  for (let made = resolve(path); made !== dirname(made); made = dirname(made)) {
+    const isNew = first !== undefined && made.length >= resolve(first).length
+    if (!isNew && storedDirectories.has(made)) continue
+    // A user may be allowed to write to a directory, and not to open it. One further up may be on a file system that has no syncs.
+    await syncDirectory(dirname(made)).catch(ignoring('EACCES', 'EPERM', ...(isNew ? [] : ['EINVAL', 'ENOTSUP', 'EROFS'])))
+    if (storedDirectories.size < STORED_MAX) storedDirectories.add(made)
+  }
+  return first !== undefined
 }
 
 /** Whether an error may only mean that somebody has the file open, or is deleting it. Windows reports both as a lack of permission. */

@@ -1,6 +1,8 @@
+import { constants } from 'node:fs'
 import { expect, test } from 'vitest'
 import type { NodeHost } from '../../src/fleet/node-host.ts'
 import type { Run } from '../../src/fleet/run-state.ts'
+import { HOME } from '../../src/system/file-table.ts'
 import { passes, RUN_MS } from './products.ts'
 import { withTrio } from './trio.ts'
 
@@ -34,5 +36,18 @@ test('a machine that has failed over is not listed on its former owner when that
     expect(places()).toEqual([trio.b.name])
     trio.end()
     for (let ms = 0; ms < 3000; ms += 5) expect(await trio.run.fleet.simulation.sleep(5).then(places)).toEqual([trio.b.name])
+  }),
+)
+
+test('a directory that a killed process has made and not synced is synced before a copy in it counts', { timeout: RUN_MS }, () =>
+  withTrio({}, async (trio) => {
+    const { host, name } = trio.c
+    const path = `${HOME}/.local/state/dwcp/${name}/durable`
+    trio.fault('kill', 'c')
+    host.disk.rename([host.disk.place(path, 'mkdir'), host.disk.newInode(constants.S_IFDIR | 0o700)])
+    trio.end()
+    trio.fault('cut replication', 'ab')
+    await trio.until(10_000, () => trio.keepers('a') === 'ac')
+    expect([...host.disk.walk(path)].map(([file]) => file.endsWith('.wal') && host.disk.whyNotStored(file)).join()).not.toContain('name')
   }),
 )

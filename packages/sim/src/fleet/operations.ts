@@ -250,6 +250,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'change the address': {
     when: 'healthy',
     async perform({ fleet, on }) {
+      // The others would still name the former address with --peer.
+      if (!fleet.options.identities) return
       const start = on.stop('SIGTERM')
       await on.process?.exited
       fleet.network.readdress(on.host)

@@ -167,13 +167,14 @@ export const TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void
   },
   'time the problem of a disk'(scene) {
     const { diskProbe, hang, slowSyncs } = PROMISED
-    const [fault = '', beginsMs = 0] =
+    const [fault = '', beginsMs = 0, syncMs = 0] =
       scene.fleet.random.pick([
         ['hung syncs', hang + diskProbe],
         ['full disk', diskProbe],
-        ['slow disk', (slowSyncs + 1) * (diskProbe + 1000)],
+        // The sync that is under way when the disk recovers is still a slow one.
+        ['slow disk', (slowSyncs + 1) * (diskProbe + 1000), 1350],
       ] as const) ?? []
-    return expectProblem(scene, fault, 'disk', { beginsMs, endsMs: diskProbe })
+    return expectProblem(scene, fault, 'disk', { beginsMs, endsMs: syncMs + diskProbe })
   },
   'time the problem of a starved host'(scene) {
     const ms = PROMISED.starved + STARVED_MARGIN_MS

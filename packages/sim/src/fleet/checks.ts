@@ -138,6 +138,8 @@ export async function stayCalm(run: Run): Promise<void> {
       ...fleet.members.map((member) => `${member.name} is in term ${member.peek(({ group }) => group.status().term)}`),
       ...undeclared.map((workload) => `${workload.id} is in epoch ${workload.owners()[0]?.epoch}`),
     ].join(', ')
+  // A failover that was ordered during the faults may have landed since.
+  await expectHealth(run)
   const before = stateOf()
   await simulation.sleep(LIMITS.calmMs)
   if (stateOf() !== before) throw simulation.fail('it stays calm', `the fleet does not stay calm. At first ${before}; now ${stateOf()}`)

@@ -59,6 +59,8 @@ async function wipe(scene: Scene, hosts: readonly NodeHost[]): Promise<void> {
     await fleet.simulation.sleep(10_000)
     fleet.isRecovering = true
     await orderAfterDryRun(scene, survivor, 'cluster recover')
+    // The members report such a loss once its owner has looked for its copy, which is awaited below.
+    for (const { id } of lost) run.lost.delete(id)
     await fleet.until('all members vote again', 60_000, () => {
       const voters = survivor.peek(({ group }) => group.status().members.incoming) ?? []
       return voters.length < fleet.members.length && `the voters are ${voters.join(', ')}`

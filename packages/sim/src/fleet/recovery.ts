@@ -106,7 +106,18 @@ export async function loseSite(scene: Scene): Promise<void> {
   await simulation.sleep(300 ** random.unit())
   await first.cutPower()()
   if ((await attempt).code !== 0) await order({ ...scene, step: { ...scene.step, isClumsy: false } }, first, line)
-  for (const workload of workloads) workload.isServing = true
+  const sinceMs = simulation.nowMs
+  // A workload that the power cut has restarted takes its state for an old copy, if a client of the lost site calls it.
+  const revive = async (workload: Workload): Promise<boolean> => {
+    if (Object.values(workload.views()).some((view) => view?.status === 'failed')) await first.dwcp(`revive ${workload.id}`)
+    const waiting = run.callers.filter((caller) => caller.workload === workload && caller.answeredSinceMs <= sinceMs)
+    for (const caller of waiting) caller.hurry()
+    return waiting.length === 0
+  }
+  for (const workload of workloads) {
+    workload.isServing = true
+    run.chores.push({ what: `the first answers of ${workload.id}`, attempt: () => revive(workload) })
+  }
 }
 
 function whyNotReplaced({ first }: Fleet, old: NodeHost, spare: NodeHost): string | undefined {

@@ -83,7 +83,7 @@ function ask(find: FindProblems): readonly Warning[] {
   try {
     const found = find()
     // An async function is a mistake, which is reported below. Its rejection must not end the process.
-    if (found instanceof Promise) found.catch(() => undefined)
+    Promise.resolve(found).catch(() => undefined)
     return [...new Set(found.map(({ kind }) => kind))].flatMap((kind) => {
       const all = found.filter((one) => one.kind === kind)
       const more = all.length - PER_KIND_MAX

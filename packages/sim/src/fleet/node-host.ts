@@ -53,6 +53,7 @@ export interface WorkloadView {
   readonly status: string
   readonly state: string
   readonly epoch: number
+  readonly owner?: string
   readonly reason?: string
   readonly durable?: {
     readonly condition: string

@@ -73,7 +73,7 @@ async function wipe(scene: Scene, hosts: readonly NodeHost[]): Promise<void> {
       fleet
         .views()
         .get(id)
-        ?.find(({ status }) => status === 'lost')?.on
+        ?.find(({ on, owner: name, status }) => status === 'lost' && name === on.name)?.on
     await fleet.until(`${id} is called lost`, 60_000, () => owner() === undefined && JSON.stringify(workload.views()))
     await fleet.simulation.sleep(GOSSIP_MS)
     const on = owner() ?? fleet.first

@@ -102,9 +102,15 @@ export async function createMachine(call: Call, { name, diskImage, ...options }:
   return { ...machineNamed(call, started.id), ...created(started) }
 }
 
+function warn(message: string): void {
+  if (globalThis.process?.emitWarning !== undefined) return process.emitWarning(message, 'DwcpWarning')
+  // A page has no other place for it.
+  // oxlint-disable-next-line no-console
+  console.warn(message)
+}
+
 function created({ ignored, isNew = true, pending }: ResultOf<'run'>): Created {
-  // A page has no process.
-  if (ignored !== undefined) (globalThis.process?.emitWarning ?? console.warn)(ignored, 'DwcpWarning')
+  if (ignored !== undefined) warn(ignored)
   return { isNew, ...withoutUndefined({ ignored, pending }) }
 }
 

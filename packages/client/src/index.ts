@@ -26,6 +26,7 @@ export type {
   OffWorkloadStatus,
   PrefetchReport,
   RelayedLink,
+  SpecKind,
   TrustList,
   UnreachablePair,
   UpgradeReport,

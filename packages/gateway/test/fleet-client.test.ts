@@ -129,7 +129,7 @@ describe.each([
     await fails(fleet.machines.create({ name: 'db', durable: { replica: 1 } } as never), 'ERR_CORE_OPERATION', 'replica')
     await fails(fleet.machines.create({ name: 'db', cloudInit: { colour: '' } } as never), 'ERR_CORE_OPERATION', 'colour')
     await fails(fleet.call('fleeet' as 'fleet'), 'ERR_CORE_OPERATION', 'fleeet')
-    await fails(fleet.call('run', { program: 'kv', demand: { gpus: 1 } }), 'ERR_CORE_OPERATION', 'gpus')
+    await fails(fleet.call('run', { program: 'kv', demand: { gpus: 1 } as object }), 'ERR_CORE_OPERATION', 'gpus')
     await fails(fleet.nodes.get('z').drain(), 'ERR_CORE_UNKNOWN_NODE')
     await fails(db.migrate('b'), 'ERR_CORE_UNKNOWN_WORKLOAD')
     await fails(db.waitFor('running', { timeoutMs: 20 }), 'ERR_CLIENT_TIMEOUT')
@@ -184,8 +184,8 @@ test('a token keeps its rights, and outside a group no node drains another', asy
 
 test('all waits share one call, and a new one sees the order before it', async () => {
   let open = 0
-  const counting: typeof fetch = (url, init) => {
-    if (String(url).endsWith('fleet-watch')) init?.signal?.addEventListener('abort', (open++, () => open--))
+  const counting = (url: string, init: RequestInit): Promise<Response> => {
+    if (url.endsWith('fleet-watch')) init.signal?.addEventListener('abort', (open++, () => open--))
     return fetch(url, init)
   }
   await using fleet = connect({ urls: api.url, token, fetch: counting })

@@ -16,7 +16,8 @@ export class SnapshotReceiver {
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
     this.#writer = writable.getWriter()
     this.#stored = snapshots.store(readable)
-    this.#stored.catch(() => undefined)
+    // A disk that cannot even create the file reads nothing, so the first write would wait for ever, and the leader with it.
+    this.#stored.catch((error: unknown) => readable.cancel(error)).catch(() => undefined)
   }
 
   /**

@@ -156,7 +156,8 @@ export class FileWal implements Wal {
       return segment === this.#writer.number
     }
     this.checkOpen()
-    const damage = this.#damage ?? (await findDamage(directory, this.#writer, isNeeded, pace))
+    // A check that finds the damage meanwhile takes its segment out of this one's sight.
+    const damage = this.#damage ?? (await findDamage(directory, this.#writer, isNeeded, pace)) ?? this.#damage
     this.checkOpen()
     if (damage === undefined) return undefined
     this.#soundSegment = this.#writer.number + 1

@@ -234,3 +234,19 @@ test('a batch of which any part did not get to the disk is absent from there on,
   }
   expect(found.size).toBe(2)
 })
+
+test('a check that another one overtakes does not call the log sound before the damage is left', async () => {
+  const directory = join(root, 'two checks')
+  let isFull = false
+  const disk = new DirectDisk(([step]) => {
+    if (isFull && step === 'create') throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
+  })
+  await using wal = await openWal(directory, { segmentBytes: 4096, disk })
+  await wal.log(USERS).write({ entries: [entry(1)] })
+  await rm(join(directory, segmentName(1)))
+  isFull = true
+  const refused = { reason: { code: 'ERR_ACP_WAL_FULL' } }
+  expect(await Promise.allSettled([wal.leaveDamage?.(), wal.leaveDamage?.()])).toMatchObject([refused, refused])
+  isFull = false
+  expect(await wal.leaveDamage?.()).toContain('is gone, cut or changed')
+})

@@ -1,10 +1,9 @@
 // The built @dwcp/client on each runtime that this host has. Bun and Deno are used if they are on the PATH.
 import { execFile, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { startNode } from '@dwcp/core'
 import { manage } from '@dwcp/core/manage'
@@ -55,12 +54,22 @@ test('with its one dependency it has less than 1 MB', () => {
   expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(900_000)
 })
 
+/** Makes an application that has copies of both packages, since Deno does not follow the links of the workspace. */
+function installed(name: string): string {
+  const folder = join(home, name)
+  for (const one of ['client', 'interface'])
+    for (const part of ['dist', 'package.json'])
+      cpSync(join(distOf(one), '..', part), join(folder, 'node_modules', '@dwcp', one, part), { recursive: true })
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ dependencies: { '@dwcp/client': '*' } }))
+  return folder
+}
+
 for (const [command = '', ...flags] of [['node'], ['bun', '--no-install'], ['deno', 'run', '--allow-read', '--allow-net=127.0.0.1']])
   test.skipIf(spawnSync(command, ['--version']).status !== 0)(`it manages a fleet on ${command}`, async () => {
-    const file = join(home, `${command}.mjs`)
-    writeFileSync(file, `console.log(JSON.stringify(await ${programOf(pathToFileURL(join(distOf('client'), 'index.js')).href, command)}))`)
+    const cwd = installed(command)
+    writeFileSync(join(cwd, 'main.mjs'), `console.log(JSON.stringify(await ${programOf('@dwcp/client', command)}))`)
     const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
-    const { stdout } = await promisify(execFile)(command, [...flags, file], { cwd: join(distOf('client'), '..'), env })
+    const { stdout } = await promisify(execFile)(command, [...flags, 'main.mjs'], { cwd, env })
     expect(JSON.parse(stdout)).toEqual(EXPECTED)
   })
 

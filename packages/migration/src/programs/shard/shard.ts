@@ -180,8 +180,10 @@ export class Shard {
     this.#versions.requireMigrations(next.module)
     const neededBytes = 2 * this.#versions.current.module.length - (next.hasOlderKeeper ? 0 : this.#versions.spareBytes)
     const lacksRoom = !next.isRepeated && this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes
+    // Former versions are given up only once the last upgrade has reached all objects.
+    const waiting = lacksRoom && state.sweep !== undefined ? 'wait until the last upgrade has ended, ' : ''
     if (next.maxMemoryBytes < memory.lengthBytes || lacksRoom)
-      throw new Error('the shard has no room for one more version of the class; delete objects, or give the workload more memory')
+      throw new Error(`the shard has no room for one more version of the class; ${waiting}delete objects, or give the workload more memory`)
     const code = this.#versions.load(next.module, next.maxMemoryBytes)
     const [{ envChange = {} } = {}]: { envChange?: object }[] = next.firstPart
       ? JSON.parse(Buffer.from(next.firstPart).toString('utf8', 1))

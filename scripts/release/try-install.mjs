@@ -50,6 +50,8 @@ export function tryUrl() {
     const application = install(work, wordsOfReadme(commit), userEnv)
     console.log('by the URL: installed')
     use(application, `${readJson(join(root, 'package.json')).version}+${commit.slice(0, 8)}`, userEnv)
+    capture(join(application, 'node_modules', '.bin', 'dwcp'), ['init', 'chat'], { cwd: application, env: userEnv })
+    strictEqual(readFileSync(join(application, 'chat', '.npmrc'), 'utf8'), 'allow-git=root\n')
   })
 }
 

@@ -59,6 +59,29 @@ test('the same command goes on after kill -9; its workloads are upgraded, revive
   expect(await raise()).toBe('b')
 })
 
+test('a name that two fleets have is refused until --dir chooses one', LONG, async () => {
+  const [a, b] = await Promise.all([start('run', 'kv', '--durable', '--node-id', 'a'), start('run', 'kv', '--durable', '--node-id', 'b')])
+  await Promise.all([a.prints('kv runs here'), b.prints('kv runs here')])
+  const refused = { status: 2, stderr: expect.stringContaining('several workloads have the name kv') }
+  const other = ['--dir', join(home, 'dwcp', 'b')]
+  expect(await a.dwcp('request', 'kv', '--hex', '00', ...other)).toMatchObject(refused)
+  expect(await a.dwcp('end', 'kv', ...other)).toMatchObject(refused)
+  expect(await b.dwcp('end', 'kv')).toMatchObject({ status: 0 })
+  await a.stop('SIGINT')
+  await a.prints('kv stays on this disk: the fleet has no other node')
+})
+
+test('run says how to end the workload that has another program, and that works', LONG, async () => {
+  const first = await start('run', 'kv', '--durable', '--node-id', 'a')
+  await first.prints('kv runs here')
+  await first.stop('SIGINT')
+  const place = ['--node-id', 'a', '--dir', join(home, 'dwcp', 'a')]
+  const { stderr } = await run('run', 'simulation', '--id', 'kv', '--durable', ...place)
+  expect(stderr).toContain(`start "dwcp node" with --node-id a and --dir ${place[3]}`)
+  const node = await start('node', '--listen', '127.0.0.1:0', ...place)
+  expect(await node.dwcp('end', 'kv')).toMatchObject({ status: 0, stdout: 'kv has ended\n' })
+})
+
 test('a client with one address finds the keeper that takes over from a frozen owner', LONG, async () => {
   const member = (id: string, ...more: readonly string[]) =>
     start('node', '--node-id', id, '--listen', '127.0.0.1:0', '--group', 'a,b,c', ...more)

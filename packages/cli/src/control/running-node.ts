@@ -34,10 +34,26 @@ export async function statusOf({ caller }: Pick<ReachedNode, 'caller'>): Promise
   return completed(answerWith<NodeStatus>(await caller.call('status'), 'workloads', 'links', 'address', 'pid'))
 }
 
+/** A name means one workload only within a fleet. @throws `ERR_CLI_USAGE` if nodes of different fleets each run one of that name. */
+export async function requireNoNamesake(
+  workload: string,
+  nodes: readonly { readonly directory: string; readonly answer: NodeStatus }[],
+): Promise<void> {
+  const runs = ({ id, state }: WorkloadStatus): boolean => id === workload && state === 'running'
+  const directories = nodes.flatMap(({ answer, directory }) => (answer.workloads.some(runs) ? [directory] : []))
+  if (directories.length < 2) return
+  try {
+    ;(await reachFleet(directories)).caller.close()
+  } catch (error) {
+    if (isDwcpError(error, 'ERR_CLI_USAGE'))
+      throw usageError(`several workloads have the name ${workload}: choose one with --dir; there are ${directories.join(', ')}`)
+  }
+}
+
 /**
  * Finds the node of this user that runs `workload`. Its caller stays open, and those of all other nodes are closed. `asked` gets
  * the names of those that have answered. @throws
- * `ERR_CLI_NO_NODE`, `ERR_CLI_NO_WORKLOAD`.
+ * `ERR_CLI_NO_NODE`, `ERR_CLI_NO_WORKLOAD`, `ERR_CLI_USAGE`.
  */
 async function findWorkload(workload: string, directories: readonly string[], asked: Set<string>, isForOff: boolean): Promise<ReachedNode> {
   const nodes = await reachNodes(directories)
@@ -49,6 +65,10 @@ async function findWorkload(workload: string, directories: readonly string[], as
   const found =
     answers.find(({ answer }) => presentOn(answer).includes(workload)) ??
     answers.find(({ answer }) => isForOff && answer.off?.some(({ id }) => id === workload))
+  await requireNoNamesake(workload, answers).catch((error: unknown) => {
+    closeAll(nodes)
+    throw error
+  })
   closeAll(nodes, found)
   if (found !== undefined) return found
   if (failures[0] !== undefined) throw failures[0].error

@@ -8,6 +8,7 @@ import { dependenciesFor, linkPackages } from './dependencies.js'
 import { TEMPLATES, type TemplateName } from './templates.js'
 
 const MAX_TEMPLATE_BYTES = 1 << 20
+const GIT_SPEC = /^(git[+:]|github:|gitlab:|bitbucket:)/
 const COMPILER_OPTIONS = {
   target: 'es2023',
   module: 'preserve',
@@ -40,6 +41,10 @@ export async function writeProject(given: string, template: TemplateName): Promi
   if (taken.length > 0) throw usageError(`${given} has ${taken.join(', ')} already: name a new directory, such as ${join(given, template)}`)
   await mkdir(given, { recursive: true })
   const directory = await realpath(given)
+  const dependencies = await dependenciesFor(directory)
+  // npm 12 installs nothing from a git URL without this.
+  if (Object.values(dependencies).some((spec) => GIT_SPEC.test(spec)) && !existsSync(join(directory, '.npmrc')))
+    files.set('.npmrc', 'allow-git=root\n')
   const manifest = {
     name:
       basename(directory)
@@ -49,7 +54,7 @@ export async function writeProject(given: string, template: TemplateName): Promi
     private: true,
     type: 'module',
     scripts: { dev: command, test: 'node --test', check: 'tsc && tsc -p page' },
-    dependencies: await dependenciesFor(directory),
+    dependencies,
     devDependencies: { typescript: '^6.0.3' },
   }
   files.set('package.json', json(manifest))
@@ -58,7 +63,7 @@ export async function writeProject(given: string, template: TemplateName): Promi
     await writeFile(join(directory, name), content, { flag: 'wx' })
   }
   await linkPackages(directory)
-  return { files: names, command }
+  return { files: [...files.keys()].toSorted(), command }
 }
 
 async function sourcesOf(template: TemplateName): Promise<(readonly [name: string, content: Uint8Array])[]> {

@@ -4,7 +4,7 @@ import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import type { WorkloadCaller } from '../control/api-caller.js'
 import { parseApiUrl } from '../control/node-flags.js'
-import { type NodeStatus, statusOf } from '../control/running-node.js'
+import { type NodeStatus, requireNoNamesake, statusOf } from '../control/running-node.js'
 import { usageError } from '../errors.js'
 import { parseAddress, parsePath } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
@@ -150,12 +150,16 @@ async function connect(workload: string, flags: ClientFlags): Promise<WorkloadCa
 
 /** The addresses of this user's nodes, and the security flags of the one that knows the workload, or else of the first. */
 async function ownNodes(workload: string, directories: readonly string[]): Promise<{ nodes: readonly string[]; security: SecurityFlags }> {
-  const found: (NodeStatus & { readonly directory: string })[] = []
+  const found: { readonly directory: string; readonly answer: NodeStatus }[] = []
   for (const node of await reachNodes(directories)) {
-    found.push({ ...(await statusOf(node)), directory: node.directory })
+    found.push({ answer: await statusOf(node), directory: node.directory })
     node.caller.close()
   }
-  const chosen = found.find(({ workloads }) => workloads.some(({ id, state }) => id === workload && state !== 'ended')) ?? found[0]
+  await requireNoNamesake(workload, found)
+  const chosen = found.find(({ answer }) => answer.workloads.some(({ id, state }) => id === workload && state !== 'ended')) ?? found[0]
   if (chosen === undefined) throw noNode('say where to ask, with --dir or --nodes host:port')
-  return { nodes: found.map(({ address }) => writeAddress(address)), security: await notedSecurity(chosen.directory, chosen.pid) }
+  return {
+    nodes: found.map(({ answer }) => writeAddress(answer.address)),
+    security: await notedSecurity(chosen.directory, chosen.answer.pid),
+  }
 }

@@ -91,7 +91,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   log.open()
   if (options.group) watchGroup(node, signal, log)
   if (loaded !== undefined && program !== undefined) {
-    const running = runProgram(node, loaded.module, { ...program, id: program.id ?? loaded.name })
+    const running = runProgram(node, directory, loaded.module, { ...program, id: program.id ?? loaded.name })
     // In a group a workload starts only when a majority of the members is connected.
     const started = await unlessAborted(signal, running).catch((error: unknown) => {
       if (!signal.aborted) throw error
@@ -132,15 +132,25 @@ async function untilStopped(node: DwcpNode, signal: AbortSignal): Promise<void> 
   }
 }
 
-async function runProgram(node: DwcpNode, module: Uint8Array, program: Program & { readonly id: string }): Promise<StartedWorkload> {
+async function runProgram(
+  node: DwcpNode,
+  directory: string,
+  module: Uint8Array,
+  program: Program & { readonly id: string },
+): Promise<StartedWorkload> {
   const { id, seed, shards, durable, env, upgrade } = program
   const run = (): Promise<StartedWorkload> => node.run(module, { id, ...withoutUndefined({ seed, shards, durable, env }) })
   try {
     return await run()
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CORE_OTHER_PROGRAM') || 'shards' in error.details) throw error
-    // The node ends with this error, so `dwcp upgrade` would find none.
-    if (!upgrade) throw new DwcpError(error.code, `${error.message}; to upgrade it, give the same command with --upgrade`, { cause: error })
+    // The node ends with this error, so `dwcp upgrade` and `dwcp end` would find none.
+    const advice = [
+      'to upgrade it, give the same command with --upgrade',
+      `to end it, first start "dwcp node" with --node-id ${node.id} and --dir ${directory}`,
+      'to keep both, give this one another --id',
+    ]
+    if (!upgrade) throw new DwcpError(error.code, [error.message, ...advice].join('; '), { cause: error })
     await node.fleet.upgrade(id, module, withoutUndefined({ env }))
     return run()
   }

@@ -84,6 +84,11 @@ export class Drain {
     }
   }
 
+  #whyStays(error: unknown): string {
+    const refusing = isDwcpError(error, 'ERR_CORE_NO_ROOM') ? Object.keys(Object(error.details['refused'])) : []
+    return refusing.length === 1 && refusing[0] === this.#parts.options.id ? 'the fleet has no other node' : messageOf(error)
+  }
+
   async #move(workload: WorkloadId, signal: AbortSignal): Promise<void> {
     const { durable, migrator, table } = this.#parts
     try {
@@ -94,7 +99,8 @@ export class Drain {
         throw new Error(table.status(workload).reason ?? `it ${statusInWords(table.status(workload).status)}`)
       else this.#seen.delete(workload)
     } catch (error) {
-      if (this.#here().includes(workload)) this.#stayed.push({ workload, isDurable: table.isDurable(workload), reason: messageOf(error) })
+      if (this.#here().includes(workload))
+        this.#stayed.push({ workload, isDurable: table.isDurable(workload), reason: this.#whyStays(error) })
       else {
         this.#seen.delete(workload)
         this.#parts.logger.warn({ workload, error }, 'a workload is no longer on this node, but its migration was not confirmed')

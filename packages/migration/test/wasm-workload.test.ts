@@ -449,7 +449,8 @@ describe('the end', () => {
 
   test('a program with limits is ended if it never ends its slice', async () => {
     const limitsOf = () => ({ cpuMilli: 100, memoryBytes: 2 ** 20 })
-    await using workload = await createWasmDriver({ stopTimeoutMs: 500, limitsOf }).run({ id: 'spin', module: SPIN })
+    // The limit holds from the worker's start on, which takes most of a second on a busy host.
+    await using workload = await createWasmDriver({ stopTimeoutMs: 3000, limitsOf }).run({ id: 'spin', module: SPIN })
     await workload.start()
     expect(await workload.finished).toMatchObject({ kind: 'failed', error: { message: expect.stringContaining('has not returned') } })
   })

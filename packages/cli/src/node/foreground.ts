@@ -147,7 +147,7 @@ async function runProgram(
     // The node ends with this error, so `dwcp upgrade` and `dwcp end` would find none.
     const advice = [
       'to upgrade it, give the same command with --upgrade',
-      `to end it, first start "dwcp node" with --node-id ${node.id} and --dir ${directory}`,
+      `to end it, start "dwcp node" with --node-id ${node.id} and --dir ${directory}, type "dwcp end ${id}", and stop that node`,
       'to keep both, give this one another --id',
     ]
     if (!upgrade) throw new DwcpError(error.code, [error.message, ...advice].join('; '), { cause: error })

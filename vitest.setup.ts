@@ -1,6 +1,7 @@
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterAll, afterEach, expect } from 'vitest'
+import { afterAll, afterEach, beforeEach, expect } from 'vitest'
 
 /** Compares bytes at once. Vitest would compare them one by one, which takes a second for a few hundred thousand. */
 function areBytesEqual(one: unknown, other: unknown): boolean | undefined {
@@ -11,6 +12,12 @@ expect.addEqualityTesters([areBytesEqual])
 
 // By itself, fast-check would draw from the clock, and the same commit could pass once and then fail.
 fc.configureGlobal({ seed: Number(process.env['DWCP_SEED'] ?? 1) })
+
+// If the last file that Node 20 to 24 has looked at is a socket, it resolves modules without following links, and so misses their
+// dependencies. Tests share a process, and many end by removing a socket.
+const forgetLastSocket = (): void => void statSync(import.meta.dirname)
+forgetLastSocket()
+beforeEach(forgetLastSocket)
 
 // The code that breaks an invariant may catch the error, and a test would then pass.
 const broken: Error[] = []

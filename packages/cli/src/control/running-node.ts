@@ -34,20 +34,22 @@ export async function statusOf({ caller }: Pick<ReachedNode, 'caller'>): Promise
   return completed(answerWith<NodeStatus>(await caller.call('status'), 'workloads', 'links', 'address', 'pid'))
 }
 
-/** A name means one workload only within a fleet. @throws `ERR_CLI_USAGE` if nodes of different fleets each run one of that name. */
+/**
+ * A name means one workload only within a fleet. One that runs goes before those that are off.
+ * @throws `ERR_CLI_USAGE` if several nodes have one of that name, unless they prove to be in one fleet.
+ */
 export async function requireNoNamesake(
   workload: string,
   nodes: readonly { readonly directory: string; readonly answer: NodeStatus }[],
 ): Promise<void> {
-  const runs = ({ id, state }: WorkloadStatus): boolean => id === workload && state === 'running'
-  const directories = nodes.flatMap(({ answer, directory }) => (answer.workloads.some(runs) ? [directory] : []))
-  if (directories.length < 2) return
-  try {
-    ;(await reachFleet(directories)).caller.close()
-  } catch (error) {
-    if (isDwcpError(error, 'ERR_CLI_USAGE'))
-      throw usageError(`several workloads have the name ${workload}: choose one with --dir; there are ${directories.join(', ')}`)
-  }
+  const running = nodes.filter(({ answer }) => answer.workloads.some(({ id, state }) => id === workload && state === 'running'))
+  const holders = running.length > 0 ? running : nodes.filter(({ answer }) => answer.off?.some(({ id }) => id === workload))
+  if (holders.length < 2) return
+  const directories = holders.map(({ directory }) => directory)
+  const member = await reachFleet(directories).catch(() => undefined)
+  member?.caller.close()
+  if (!holders.every(({ answer }) => member?.view.nodes.some(({ id }) => id === answer.id)))
+    throw usageError(`several workloads have the name ${workload}: choose one with --dir; there are ${directories.join(', ')}`)
 }
 
 /**

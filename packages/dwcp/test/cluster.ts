@@ -12,7 +12,8 @@ export interface ClusterMember {
 
 /**
  * Creates a cluster of "op", which has the authority, and the named members. Each member knows only those that joined before it.
- * All whose names do not begin with "guest" are in the trusted domain.
+ * All whose names do not begin with "guest" are in the trusted domain. A guest has the roles that follow in its name, as in
+ * "guest1-send-request".
  */
 export const createCluster = (lifetimeMs: number, ...names: readonly string[]): Promise<readonly ClusterMember[]> =>
   admitInTurn(names, { lifetimeMs })
@@ -30,6 +31,7 @@ async function admitInTurn(names: readonly string[], terms: { readonly lifetimeM
     const { bundle } = await enroll(join(root, 'op'), await identity.request(), {
       ...terms,
       domain: nodeId.startsWith('guest') ? 'untrusted' : 'trusted',
+      ...(nodeId.startsWith('guest') && { roles: nodeId.split('-').slice(1) }),
     })
     await installBundle(join(root, nodeId), bundle)
   }

@@ -156,8 +156,8 @@ test('peers have their default rights, unless a node takes them away', async () 
   await expect(guest.migrate('of-guest', 'strict')).rejects.toThrow(
     'strict takes no workloads from guest, which is not in the trusted domain',
   )
-  await guest.migrate('of-guest', 'op')
-  await first.migrate('of-guest', 'strict')
+  await first.run(program, { id: 'sent' })
+  await first.migrate('sent', 'strict')
 
   await using client = await connectClient({ nodes: [first.address, strict.address], tls: plainMember.identity, trust: op.trust })
   await client.request('of-op', new Uint8Array(COUNT))
@@ -187,7 +187,8 @@ test('a node lends its rights to no caller whose order it forwards, and loses th
 
 test.each([
   [{ deplo: 'nobody' }, 'rights has no "deplo"'],
-  [{ deploy: 'everyone' }, "must be 'nobody', 'trusted', or { roles }"],
+  [{ deploy: 'everyone' }, "must be 'nobody', 'trusted', 'anyone', or { roles }"],
+  [{ deploy: 'anyone' }, 'it needs the trusted domain'],
   [{ send: { roles: [] } }, 'at least one role'],
   [{ request: 'trusted' }, 'only with a trust store'],
 ])('the restriction %j, which would have no effect, is refused', async (rights, message) => {

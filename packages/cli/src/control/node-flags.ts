@@ -63,14 +63,14 @@ export function addPeer(text: string, before: Peers, flag = '--peer'): Peers {
 
 /** Reads `right=holders` of `--restrict`. @throws `ERR_CLI_USAGE` */
 export function addRestriction(text: string, before: NodeRights = {}): NodeRights {
-  const [, right, holders = ''] = /^(request|send|deploy|relay)=(nobody|trusted|role:[^,]+(?:,role:[^,]+)*)$/.exec(text) ?? []
+  const [, right, holders = ''] = /^(request|send|deploy|relay)=(nobody|trusted|anyone|role:[^,]+(?:,role:[^,]+)*)$/.exec(text) ?? []
   if (right === undefined)
     throw usageError(
-      `--restrict ${text}: write request, send, deploy or relay, then = and nobody, trusted, or roles such as role:ops,role:ci`,
+      `--restrict ${text}: write request, send, deploy or relay, then = and nobody, trusted, anyone, or roles such as role:ops,role:ci`,
     )
   if (right in before) throw usageError(`--restrict ${right} is given twice: name all its roles in one, with commas between them`)
   const roles = holders.split(',').map((role) => role.slice('role:'.length))
-  return { ...before, [right]: holders === 'nobody' || holders === 'trusted' ? holders : { roles } }
+  return { ...before, [right]: holders === 'nobody' || holders === 'trusted' || holders === 'anyone' ? holders : { roles } }
 }
 
 export function addDurableFlags(command: Command): Command {

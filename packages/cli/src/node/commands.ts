@@ -178,7 +178,7 @@ export function nodeFlags(command: Command): Command {
     )
     .option(
       '--restrict <right=who>',
-      'take request, send, deploy or relay from all peers but the trusted, those with a role, or nobody, such as deploy=role:ops; can be repeated',
+      'give request, send, deploy or relay to nobody, the trusted, anyone, or those with a role, such as deploy=role:ops; can be repeated',
       addRestriction,
     )
     .option('--invite', 'print a token, with which a node can join the cluster here; needs --identity with the authority')

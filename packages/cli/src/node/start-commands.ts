@@ -68,7 +68,7 @@ export function addStartCommands(program: Command): void {
     .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
     .parsed('--demand <resources>', 'what the workload reserves on its node, such as cpu=0.5,memory=256MiB', parseResources)
     .parsed('--node-labels <pairs>', 'the labels that its node must have, such as region=eu', parsePairs)
-    .choice('--domain <where>', 'trusted keeps it in the trusted domain; any lets a drain take it out (default: any with --on auto)', [
+    .choice('--domain <where>', 'trusted keeps it in the trusted domain; any lets auto, a drain and its replicas leave it', [
       'trusted',
       'any',
     ])

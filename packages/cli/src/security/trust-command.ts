@@ -236,7 +236,12 @@ function withCommon(command: Command): Command {
 
 function withRights(command: Command): Command {
   return command
-    .repeated('--role <name>', 'a role of the node; can be repeated', String, 'none')
+    .repeated(
+      '--role <name>',
+      'a role of the node; request, send and state give an untrusted one that right; can be repeated',
+      String,
+      'none',
+    )
     .choice('--domain <domain>', 'the trust domain of the node', ['trusted', 'untrusted'])
 }
 

@@ -5,20 +5,21 @@ import { DwcpError, type NodeId, type Principal } from '@dwcp/interface'
 /**
  * What a peer may do with a node:
  * - `view`: ask what runs there. Each node of the fleet may, unless it is excluded.
- * - `request`: send requests to its workloads. Everyone who can connect may.
- * - `send`: migrate a workload to it. Every node may; in a group, only members.
+ * - `request`: send requests to its workloads. With a trust store, this needs the trusted domain or the role `request`.
+ * - `send`: migrate a workload to it, or have it keep a replica. With a trust store, this needs the trusted domain or the role `send`,
+ *   and in a group membership.
  * - `deploy`: start, move, upgrade, revive and end workloads there. This needs `view`; with a trust store also the trusted domain, and in
  *   a group membership. Under Raft, whose members trust each other, it also lets a member pass on a change of the members, or a recovery.
  * - `administer`: all the rest, such as a drain, the store and the node's files. No peer may.
  */
 export type Right = 'view' | 'request' | 'send' | 'deploy' | 'administer'
 
-/** The peers that keep a right: none, those of the trusted domain, or those with one of these roles in the trust store. */
-export type RightHolders = 'nobody' | 'trusted' | { readonly roles: readonly string[] }
+/** The peers that have a right: none, those of the trusted domain, all, or those with one of these roles in the trust store. */
+export type RightHolders = 'nobody' | 'trusted' | 'anyone' | { readonly roles: readonly string[] }
 
 /**
- * Takes rights from peers that have them by default. It never grants one. `relay` is the right to reach a hidden node through this one,
- * which nodes and clients have along with `view`.
+ * Says who has a right, in place of the default. `deploy` always needs the trusted domain too. `relay` is the right to reach a hidden
+ * node through this one, which nodes and clients have along with `view`.
  */
 export type NodeRights = { readonly [Name in 'request' | 'send' | 'deploy' | 'relay']?: RightHolders }
 
@@ -91,6 +92,8 @@ export class Rights {
       if (isInOtherFleet(nodeId)) return 'is in another fleet'
     }
     const holders = right === 'view' ? undefined : restrictions?.[right]
+    const needsGrant = hasTrustStore && holders === undefined && (right === 'request' || right === 'send')
+    if (needsGrant && domain !== 'trusted' && !roles.includes(right)) return `is not in the trusted domain: admit it with --role ${right}`
     if (holders === 'nobody') return `lacks the right "${right}", as all peers do`
     if ((holders === 'trusted' || (right === 'deploy' && hasTrustStore)) && domain !== 'trusted') return 'is not in the trusted domain'
     if (typeof holders === 'object' && !holders.roles.some((role) => roles.includes(role)))
@@ -107,9 +110,11 @@ export function checkRights(rights: NodeRights | undefined, hasTrustStore: boole
     if (!['request', 'send', 'deploy', 'relay'].includes(right))
       throw new RangeError(`rights has no "${right}": choose from request, send, deploy, relay`)
     if (holders === undefined || holders === 'nobody') continue
+    if (holders === 'anyone' && right === 'deploy') throw new RangeError("rights.deploy cannot be 'anyone': it needs the trusted domain")
+    if (holders === 'anyone') continue
     const roles: unknown = holders === 'trusted' ? [holders] : holders?.roles
     if (!Array.isArray(roles) || roles.length === 0 || !roles.every((role) => typeof role === 'string'))
-      throw new RangeError(`rights.${right} must be 'nobody', 'trusted', or { roles } with at least one role`)
+      throw new RangeError(`rights.${right} must be 'nobody', 'trusted', 'anyone', or { roles } with at least one role`)
     if (!hasTrustStore) throw new RangeError(`the right "${right}" goes by domains or roles, which peers have only with a trust store`)
   }
 }

@@ -11,7 +11,7 @@ import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
 interface DrainParts
-  extends Pick<NodeContext, 'clock' | 'closing' | 'domains' | 'logger' | 'options' | 'room' | 'rules'>,
+  extends Pick<NodeContext, 'clock' | 'closing' | 'logger' | 'options' | 'room' | 'rules'>,
     Pick<Runtime, 'durable' | 'migrator' | 'ownership' | 'table'> {
   readonly scheduler: Pick<Scheduler, 'keeperCandidates'>
   readonly mover: Pick<Mover, 'moveAway'>
@@ -111,10 +111,7 @@ export class Drain {
   }
 
   async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
-    const { disks, domains, migrator, mover, options, room } = this.#parts
-    // What was started on a trusted node by name may be meant for no other eyes.
-    const { domain } = (this.#off().includes(workload) && disks.local.needsOf(workload)) || room.needsOf(workload)
-    const staysTrusted = !this.#options.toUntrusted && domain !== 'any' && !domains.isUntrusted(options.id)
+    const { migrator, mover } = this.#parts
     const onProgress = ({ phase, ackedBytes }: MigrationProgress): void => {
       const to = migrator.destination(workload)
       if (to !== undefined) this.#moving.set(workload, { workload, to, phase, ackedBytes })
@@ -128,7 +125,7 @@ export class Drain {
         const { to, pausedMs, throttled, isOff } = await mover.moveAway(
           workload,
           { exceedDowntime: true, signal, onProgress },
-          { failed, staysTrusted },
+          { failed, toUntrusted: this.#options.toUntrusted === true },
         )
         return { workload, to, pausedMs, ...(throttled && { throttled }), ...(isOff && { isOff }) }
       } catch (error) {

@@ -18,7 +18,7 @@ import type { Scheduler } from './scheduler.js'
 import type { Starter } from './starter.js'
 
 interface MoverParts
-  extends Pick<NodeContext, 'closing' | 'counter' | 'domains' | 'group' | 'kinds' | 'network' | 'room'>,
+  extends Pick<NodeContext, 'closing' | 'counter' | 'group' | 'kinds' | 'network' | 'room'>,
     Pick<Runtime, 'migrator' | 'ownership' | 'progress' | 'table'> {
   readonly scheduler: Scheduler
   readonly starter: Pick<Starter, 'open'>
@@ -73,14 +73,14 @@ export class Mover {
 
   /**
    * Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then.
-   * With `staysTrusted`, it is treated as if it demanded the trusted domain.
+   * With `toUntrusted`, it may leave the trusted domain unless it demands that.
    */
   async moveAway(
     workload: WorkloadId,
     options: MigrateOptions,
-    { failed = new Map(), staysTrusted = false }: { readonly failed?: ReadonlyMap<NodeId, string>; readonly staysTrusted?: boolean } = {},
+    { failed = new Map(), toUntrusted = false }: { readonly failed?: ReadonlyMap<NodeId, string>; readonly toUntrusted?: boolean } = {},
   ): Promise<NodeMigrationReport> {
-    return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, failed, staysTrusted))
+    return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, failed, toUntrusted))
   }
 
   /** Cancels the migration of a workload as its caller could, whoever that is. */
@@ -128,18 +128,14 @@ export class Mover {
     here: HostedWorkload,
     options: MigrateOptions,
     failed: ReadonlyMap<NodeId, string>,
-    staysTrusted: boolean,
+    toUntrusted: boolean,
   ): Promise<NodeMigrationReport> {
-    const { domains, ownership, room } = this.#parts
+    const { ownership, room } = this.#parts
     const workload = here.id
     const { demand, ...rest } = room.needsOf(workload)
     const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
-    const moveTo = async (node: NodeId): Promise<MigrationReport> => {
-      const why = staysTrusted ? await domains.whyNotTrusted(node) : undefined
-      if (why !== undefined) throw noRoom(workload, { [node]: why })
-      return this.#migrateTo(here, node, options, true)
-    }
-    const task = { workload, needs, from: this.#self, keepers: ownership.known(workload)?.keepers }
+    const moveTo = (node: NodeId): Promise<MigrationReport> => this.#migrateTo(here, node, options, true)
+    const task = { workload, needs, from: this.#self, keepers: ownership.known(workload)?.keepers, toUntrusted }
     const report = await this.#parts.scheduler.onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), moveTo)
     await this.#parts.scheduler.awaitNews(workload, report.to)
     return report

@@ -134,7 +134,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * (docs/guides/pbft.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
    */
   readonly group?: NodeGroupOptions
-  /** Takes rights from peers that have them by default (docs/reference/node-operations.md). @defaultValue none is taken */
+  /** Says which peers have a right. @defaultValue as in docs/reference/node-operations.md */
   readonly rights?: NodeRights
   /**
    * Lets the command `dwcp` reach this node, with `--dir` and the data directory. It opens the socket `control.sock` there, through which

@@ -43,13 +43,18 @@ export class Scheduler {
     return target === 'auto' && this.#self !== target && this.#parts.network.peers.lookup(target).length === 0
   }
 
+  /** Whether a node that nobody has named must be of the trusted domain, to get a workload or a copy of it. */
+  #staysTrusted({ domain }: Needs): boolean {
+    return domain === undefined ? !this.#parts.domains.isUntrusted(this.#self) : domain === 'trusted'
+  }
+
   /** Tries the nodes from the best to the worst. Each checks its room itself, since what is known of it here may be a moment old. */
   async onBestNode<T>(
-    task: Pick<PlacementRequest, 'from' | 'keepers' | 'workload'> & { readonly needs: Needs },
+    task: Pick<PlacementRequest, 'from' | 'keepers' | 'workload'> & { readonly needs: Needs; readonly toUntrusted?: boolean },
     refused: Map<NodeId, string>,
     attempt: (node: NodeId) => Promise<T>,
   ): Promise<T & { readonly placement: PlacementChoice }> {
-    const { flags, group, rules, view } = this.#parts
+    const { domains, flags, group, rules, view } = this.#parts
     const { chooseNode } = await import('../scheduling/choose-node.js')
     const serviceOf = (workload: WorkloadId): string => rules.specOf(workload) ?? programOfShard(workload)
     const placesOf = (service: string): (readonly [WorkloadId, NodeId])[] =>
@@ -64,6 +69,8 @@ export class Scheduler {
     for (;;) {
       const placement = chooseNode(options, request, view.nodes(), (id) => refused.get(id) ?? ruledOut(id))
       try {
+        const why = !task.toUntrusted && this.#staysTrusted(task.needs) ? await domains.whyNotTrusted(placement.node) : undefined
+        if (why !== undefined) throw noRoom(task.workload, { [placement.node]: why })
         return { ...(await attempt(placement.node)), placement }
       } catch (error) {
         // What an older node cannot run, another one may.
@@ -101,10 +108,13 @@ export class Scheduler {
 
   #whyNotAllowed(workload: WorkloadId, node: NodeId): string | undefined {
     const { domains, kinds, room, rules } = this.#parts
-    const { domain, kind } = room.needsOf(workload)
+    const needs = room.needsOf(workload)
     const why = this.whyCannotRun(workload, node)
     if (why !== undefined) return why
-    if ((kinds.find(kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) || (domain === 'trusted' && !domains.isTrusted(node)))
+    if (
+      (kinds.find(needs.kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) ||
+      (this.#staysTrusted(needs) && !domains.isTrusted(node))
+    )
       return 'it is not in the trusted domain'
     return rules.whyNotOn(workload, node)
   }

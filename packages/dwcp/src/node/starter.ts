@@ -46,10 +46,9 @@ export class Starter {
   async run(what: Runnable, options: RunOptions & Pick<Launch, 'onBehalfOf'>): Promise<StartedWorkload> {
     const { disks, kinds, view } = this.#parts
     const { kind, image, fields, id: defaultId } = parseSpec(what)
-    const { id = defaultId, on, seed, demand, nodeLabels, durable = false, signal, onBehalfOf } = options
+    const { id = defaultId, on, seed, demand, domain, nodeLabels, durable = false, signal, onBehalfOf } = options
     signal?.throwIfAborted()
     const isAuto = this.#parts.scheduler.isAuto(on)
-    const { domain = isAuto ? 'any' : undefined } = options
     const needs = {
       demand: checkResources(demand, isAuto && demand === undefined ? AUTO_DEMAND : NO_NEEDS.demand, 'demand'),
       nodeLabels: checkLabels(nodeLabels, 'nodeLabels'),

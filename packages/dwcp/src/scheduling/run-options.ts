@@ -31,8 +31,9 @@ export interface RunOptions {
   /** The labels that its node must have, wherever it moves. */
   readonly nodeLabels?: Readonly<Record<string, string>>
   /**
-   * With `trusted`, the workload and its copies never go to a node outside the trusted domain. With `any`, a drain may take it there.
-   * @defaultValue `any` with `auto`; otherwise it leaves the trusted domain only by `migrate`
+   * With `trusted`, the workload and its copies never go to a node outside the trusted domain. With `any`, `auto` and drains may
+   * choose such a node, and it may keep a replica.
+   * @defaultValue it leaves the trusted domain only for a node that is named
    */
   readonly domain?: 'trusted' | 'any'
   /** Ends the wait. If another node has the module by then, the workload may start all the same. */

@@ -15,14 +15,14 @@ const LIFETIME_MS = 3_600_000
 const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes)
 
 /** Starts a member for each party. All join the first one, which has the authority. */
-async function startAll(parties: readonly ClusterMember[], groupOf: (id: string) => NodeGroupOptions) {
+async function startAll(parties: readonly ClusterMember[], groupOf: (id: string) => NodeGroupOptions, options: Partial<NodeOptions> = {}) {
   const nodes = new TestNodes()
   const started = new Map<string, DwcpNode>()
   for (const { home: membership, identity: tls, trust } of parties) {
     const seeds = [...started.values()].slice(0, 1).map(({ address }) => address)
     started.set(
       tls.nodeId,
-      await nodes.start(tls.nodeId, { tls, trust, membership, join: seeds, group: { ...groupOf(tls.nodeId), ...QUICK } }),
+      await nodes.start(tls.nodeId, { ...options, tls, trust, membership, join: seeds, group: { ...groupOf(tls.nodeId), ...QUICK } }),
     )
   }
   await acquainted(...started.values())
@@ -39,7 +39,7 @@ test('members that do not trust each other share a store, locks, strong state an
   const { op, parties } = await cluster('guest1', 'guest2', 'guest3', 'visitor')
   const members = ['op', 'guest1', 'guest2', 'guest3']
   const visitor = parties[4] ?? expect.unreachable()
-  const node = await startAll(parties.slice(0, 4), () => ({ members, protocol: 'auto' }))
+  const node = await startAll(parties.slice(0, 4), () => ({ members, protocol: 'auto' }), { rights: { send: 'anyone' } })
   const one = node('guest1')
   const two = node('guest2')
   const three = node('guest3')

@@ -261,7 +261,7 @@ test('over TLS, nodes that never met find each other, and only those of the trus
   const nodes = new TestNodes()
   const [first, second, third] = members.map(({ home, identity, trust }) => ({ tls: identity, trust, membership: home }))
   await expect(nodes.start('op', { ...first, cluster: 'other' })).rejects.toThrow('the trust store names the fleet "lab"')
-  const op = await nodes.start('op', first)
+  const op = await nodes.start('op', { ...first, rights: { send: 'anyone' } })
   const a = await nodes.start('a', { ...second, join: [op.address] })
   const guest = await nodes.start('guest', { ...third, join: [op.address] })
   await acquainted(op, a, guest)

@@ -67,7 +67,7 @@ inGroup(
 
     const client = fleet.applications[1] ?? expect.unreachable()
     client.host.disk.erase(/\/identity/)
-    const { stdout: token } = await fleet.must(host, `trust invite --node-id ${client.name} ${IDENTITY}`)
+    const { stdout: token } = await fleet.must(host, `trust invite --node-id ${client.name} --role request ${IDENTITY}`)
     await says(client, `trust join ${token.trim()} ${host.address} --node-id ${client.name} ${IDENTITY}`, 0)
     former.workload.isServing = true
     await answers(fleet, new Application(fleet, client).call(former.workload))

@@ -35,6 +35,8 @@ export interface Shared {
     readonly imports: readonly unknown[]
     readonly variables: readonly (readonly [value: unknown, name: string, line: number])[]
     readonly privateLines: readonly (readonly [first: number, last: number])[]
+    /** The lines of classes, inner ones first, with the names of their `private` and `protected` members. */
+    readonly hidden: readonly (readonly [first: number, last: number, names: readonly unknown[]])[]
   }
   /** Makes a stream of pieces, each of which is read when somebody asks for it. */
   streamOf?: (pieces: AsyncIterator<Uint8Array>) => ReadableStream<Uint8Array>

@@ -2,6 +2,7 @@
 import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { answer, type Held, Refusal, whenDone } from './calls.js'
 import { log } from './console.js'
+import { isHidden } from './hidden-members.js'
 import { Received, Request, Response } from './http.js'
 import { type Fields, feedOf, isOnTrial, keepObject, methodOf, objects, objectToCall, tryObject } from './objects.js'
 import { respond } from './streams/responses.js'
@@ -66,7 +67,7 @@ export function requestOf([, method, url, pairs]: unknown[], body: Uint8Array | 
 }
 
 function callFetch(held: Held, object: Fields, request: Request): void {
-  const { fetch } = object
+  const fetch = isHidden(object, 'fetch') ? undefined : object['fetch']
   if (typeof fetch !== 'function') throw new Refusal('ERR_PROGRAM_NO_MEMBER', 'the program has no method fetch(request)', { what: 'fetch' })
   whenDone(held, Reflect.apply(fetch, object, [request]), (response) => {
     if (!(response instanceof Response)) throw new TypeError('fetch(request) must return a Response')

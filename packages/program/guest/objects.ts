@@ -2,6 +2,7 @@
 import { isObjectName, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
 import { afterAnswer, answer, checkStarted, forgotten, type Held, type Owner, Refusal, runAs, turn, waiting } from './calls.js'
+import { isHidden } from './hidden-members.js'
 import { home, tellShard } from './home.js'
 import { followPromises } from './promise-owners.js'
 import { construct } from './set-up.js'
@@ -12,8 +13,9 @@ import { addMigrations } from './upgrade/migration-list.js'
 export type Fields = Record<string | symbol, unknown>
 export type Class = (new (name?: string) => Fields) & { readonly transient?: unknown }
 
-/** TypeScript's `private` hides nothing at run time, so a name that begins with `_` does. */
-const isOffered = (name: string): boolean => !/^(_|(fetch|upgraded|then)$)/.test(name) && !(name in Object.prototype)
+/** Whether a client may name this method or feed. */
+export const isOffered = (object: object, name: string): boolean =>
+  !/^(_|(fetch|upgraded|then)$)/.test(name) && !(name in Object.prototype) && !isHidden(object, name)
 
 export const objects: Map<string, Fields> = new Map()
 /** The classes that the user's file exports, by name. */
@@ -51,8 +53,9 @@ export function tryObject(held: Held, name: unknown): Fields {
 /** Is like {@link objectNamed}, but a call of a method that the object lacks leaves no new object behind. */
 export function objectToCall(held: Held, name: unknown, method: unknown, isHttp = false): Fields {
   if (objects.has(checkName(name))) return objectNamed(name)
-  const mayExist = typeof method === 'string' && (isHttp || isOffered(method))
-  if (mayExist && method in Object(classes.get('default')?.prototype)) return objectNamed(name)
+  const sample: object = Object.create(classes.get('default')?.prototype ?? null)
+  const mayExist = typeof method === 'string' && (isHttp ? !isHidden(sample, method) : isOffered(sample, method))
+  if (mayExist && method in sample) return objectNamed(name)
   // Only the object shows whether its constructor adds the method.
   const object = tryObject(held, name)
   if (mayExist && typeof object[method] === 'function') keepObject(object)
@@ -172,13 +175,13 @@ export function callMethod(object: Fields, name: unknown, args: unknown[]): unkn
 }
 
 export function methodOf(object: Fields, name: unknown): Function {
-  const method = typeof name === 'string' && isOffered(name) ? object[name] : undefined
+  const method = typeof name === 'string' && isOffered(object, name) ? object[name] : undefined
   if (typeof method === 'function') return method
   throw missing('method', name, object, (value) => typeof value === 'function')
 }
 
 export function feedOf(object: Fields, name: unknown): Feed<never> {
-  const feed = typeof name === 'string' && isOffered(name) ? object[name] : undefined
+  const feed = typeof name === 'string' && isOffered(object, name) ? object[name] : undefined
   if (feed instanceof Feed) return feed
   throw missing('feed', name, object, (value) => value instanceof Feed)
 }
@@ -187,7 +190,7 @@ function missing(what: string, name: unknown, object: object, fits: (value: unkn
   const names = new Set<string>()
   for (let holder: object | null = object; holder !== null; holder = Reflect.getPrototypeOf(holder)) {
     for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(holder)))
-      if (isOffered(key) && fits(value)) names.add(key)
+      if (isOffered(object, key) && fits(value)) names.add(key)
   }
   const others = names.size === 0 ? 'it has none' : `it has ${[...names].slice(0, 50).join(', ')}`
   return new Refusal('ERR_PROGRAM_NO_MEMBER', `the program offers no ${what} ${JSON.stringify(name)?.slice(0, 100)}; ${others}`, { what })

@@ -6,6 +6,7 @@ import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'
 import { console, logError, speaker, withoutSecrets } from './console.js'
 import { env, envStatus, useEnv } from './env.js'
+import { takeHiddenMembers } from './hidden-members.js'
 import { FAIL, host, RANDOM, shared } from './host.js'
 import { fetch, Request, Response } from './http.js'
 import { addClasses, classes, forget, objectNamed } from './objects.js'
@@ -109,6 +110,7 @@ Object.assign(shared, {
   /** The user's bundle ends in a call of this. */
   serve(exported: object): void {
     addClasses(exported)
+    takeHiddenMembers()
     if (!classes.has('default')) throw new Error('the file must have a class as its default export: write `export default class …`')
     Reflect.deleteProperty(globalThis, '$dwcp')
   },

@@ -3,7 +3,7 @@ import { MAX_ANSWER_LENGTH, MAX_UNCONFIRMED_LENGTH, type SocketNotice } from '@d
 import { Feed } from '../../src/feed.js'
 import { answer, type Held } from '../calls.js'
 import { home, tellShard } from '../home.js'
-import type { Fields } from '../objects.js'
+import { type Fields, isOffered } from '../objects.js'
 
 /** One client. It and its link are plain data, so that an upgrade carries them. */
 export interface Session {
@@ -150,5 +150,5 @@ export function passOn(feed: Feed<never>): void {
 
 /** The feeds in the fields of a session that a client may reach. */
 export function feedsOf(target: Fields): Feed<never>[] {
-  return [...new Set(Object.entries(target).flatMap(([name, value]) => (value instanceof Feed && name[0] !== '_' ? [value] : [])))]
+  return [...new Set(Object.entries(target).flatMap(([name, value]) => (value instanceof Feed && isOffered(target, name) ? [value] : [])))]
 }

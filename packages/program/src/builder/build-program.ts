@@ -7,6 +7,7 @@ import { bundle } from './bundle.js'
 import { withDeclarations } from './declarations.js'
 import { entryDigestOf } from './entry-digest.js'
 import { withEnvIfUsed } from './env-use.js'
+import { hiddenMembersOf } from './hidden-members.js'
 import { withLineTable } from './line-table.js'
 import { describeMigrations } from './migration-digests.js'
 import { formerlyIgnoredIn, partsFor } from './parts.js'
@@ -73,7 +74,7 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const scripts = await Promise.all(['runtime', ...partsFor(code)].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
-  const lined = withLineTable(withDeclarations(code, bundled), map)
+  const lined = withLineTable(withDeclarations(code, bundled, await hiddenMembersOf(code, bundled)), map)
   const { memory, sleeps, migrations } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
   const subtle = formerlyIgnoredIn(code)
   const syntax = sleeps || migrations?.length ? await readSyntax(code, map) : undefined

@@ -15,7 +15,7 @@ const PRIVATE_MEMBER = /^( +) {2}(?:(?:get|set|async) |\*)*#[\p{ID_Continue}$]+(
 const SERVE = '$dwcp.serve('
 
 /** Adds the statement that sets `declared` of guest/host.ts. No line moves, so the line table stays right. */
-export function withDeclarations(code: string, { map, inputs, main }: Bundle): string {
+export function withDeclarations(code: string, { map, inputs, main }: Bundle, hidden: string): string {
   const texts = code.split('\n')
   const files: (SourceFile & { renamed: Record<string, string> })[] = []
   const fileOfLine: number[] = []
@@ -40,7 +40,7 @@ export function withDeclarations(code: string, { map, inputs, main }: Bundle): s
     else if (original !== null && (/\b(class|function) $/.test(before) || text.startsWith(' = ', column + name.length)))
       file.renamed[name] = original
   })
-  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))} }`
+  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))}, hidden: ${hidden} }`
   const at = code.lastIndexOf(SERVE)
   return `${code.slice(0, at)}$dwcp.declared = ${declared}; ${code.slice(at)}`
 }

@@ -4,12 +4,11 @@ import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } fro
 import { join } from 'node:path'
 import { capture, readJson, root } from './workspace.mjs'
 
-export const FIRST_RELEASE = '4e39338'
-export const SECOND_RELEASE = '0cf2094'
 export const THIRD_RELEASE = '443ea252'
 export const FOURTH_RELEASE = 'f9060e00'
 export const FIFTH_RELEASE = 'abbbe3a3'
-export const LAST_RELEASE = '4089dbed'
+export const SIXTH_RELEASE = '4089dbed'
+export const LAST_RELEASE = 'b400e2ce'
 
 const ADDON = join('packages', 'native-rdma', 'build', 'Release')
 

@@ -7,7 +7,7 @@ const RELEASED = process.env['DWCP_RELEASED'] ?? ''
 const WAIT = { timeout: 60_000 }
 const { directoryOf, groupOf } = twoBuilds(RELEASED)
 
-test.skipIf(RELEASED === '')('it works through a released node, and never drains the wrong one', { timeout: 180_000 }, async () => {
+test.skipIf(RELEASED === '')('it works through a released node, and each node drains the other', { timeout: 180_000 }, async () => {
   const group = groupOf(['new', 'old'])
   await group.enter('today', 'new')
   await group.enter('released', 'old')
@@ -23,7 +23,11 @@ test.skipIf(RELEASED === '')('it works through a released node, and never drains
   await expect.poll(() => store.info(), WAIT).toMatchObject({ node: 'new', status: 'running' })
   expect(await store.migrate('old', options)).toMatchObject({ from: 'new', to: 'old' })
 
-  await expect(today.nodes.get('old').drain()).rejects.toMatchObject({ code: 'ERR_CORE_OLDER_NODE' })
-  await expect(released.nodes.get('new').drain()).rejects.toMatchObject({ code: 'ERR_CORE_OPERATION' })
-  expect((await released.nodes.list()).map(({ isDraining }) => isDraining)).toEqual([false, false])
+  const draining = async (): Promise<string[]> => (await released.nodes.list()).flatMap(({ id, isDraining }) => (isDraining ? id : []))
+  await today.nodes.get('old').drain()
+  await expect.poll(draining, WAIT).toEqual(['old'])
+  await today.nodes.get('old').undrain()
+  await expect.poll(draining, WAIT).toEqual([])
+  await released.nodes.get('new').drain()
+  await expect.poll(draining, WAIT).toEqual(['new'])
 })

@@ -3,22 +3,10 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import * as core from '@dwcp/core'
 import { kv } from '@dwcp/core/samples'
-import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Build, testMovesBetweenBuilds, twoBuilds } from './two-builds.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
-const FIFTH_RELEASE = process.env['DWCP_FIFTH_RELEASE'] ?? ''
-/** The long form also takes the three releases before 3.2.0. */
-const RELEASES = {
-  'the last release': RELEASED,
-  ...(FIFTH_RELEASE !== '' && { abbbe3a3: FIFTH_RELEASE }),
-  ...(IS_WHOLE && {
-    f9060e00: process.env['DWCP_FOURTH_RELEASE'] ?? '',
-    '443ea252': process.env['DWCP_THIRD_RELEASE'] ?? '',
-    '0cf2094': process.env['DWCP_SECOND_RELEASE'] ?? '',
-  }),
-}
 const PATIENCE = { timeout: 60_000, interval: 200 }
 
 /**
@@ -52,12 +40,12 @@ async function keepCounting(build: Build, { connectClient }: typeof core, nodes:
   }
 }
 
-describe.skipIf(RELEASED === '').each(Object.entries(RELEASES))('with nodes of %s', (_name, released) => {
-  const builds = twoBuilds(released)
+describe.skipIf(RELEASED === '')('with nodes of the last release', () => {
+  const builds = twoBuilds(RELEASED)
   const { directoryOf, dwcp, groupOf } = builds
   const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))
   const load = async (build: Build): Promise<typeof core> =>
-    build === 'today' ? core : import(pathToFileURL(join(released, 'packages/dwcp/dist/index.js')).href)
+    build === 'today' ? core : import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
 
   testMovesBetweenBuilds(builds)
 

@@ -1,7 +1,6 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { eventually } from '@dwcp/compliance'
 import { checkLinearizable, History, type KeyValueInput, type KeyValueOutput, keyValueModel, reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -9,15 +8,20 @@ import { type DwcpNode, type NodeOptions, startNode } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 import { acquainted } from './fleet/nodes.ts'
 
-const RELEASED = process.env['DWCP_FIRST_RELEASE'] ?? ''
 const STRONG = { consistency: 'strong' } as const
 vi.setConfig({ testTimeout: 300_000 })
 
 function newHome() {
   const home = mkdtempSync(join(tmpdir(), 'dwcp-shared-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
-  const start = async (id: string, options: Partial<NodeOptions> = {}, build = startNode) => {
-    const node = await build({ id, dataDirectory: join(home, id), plaintext: options.tls === undefined, mode: 'datacenter', ...options })
+  const start = async (id: string, options: Partial<NodeOptions> = {}) => {
+    const node = await startNode({
+      id,
+      dataDirectory: join(home, id),
+      plaintext: options.tls === undefined,
+      mode: 'datacenter',
+      ...options,
+    })
     onTestFinished(() => node.close())
     return node
   }
@@ -32,7 +36,7 @@ async function newGroup() {
   return {
     home,
     start,
-    member: (id: keyof typeof ports, build = startNode) => start(id, { listen: { port: ports[id] }, peers, group }, build),
+    member: (id: keyof typeof ports) => start(id, { listen: { port: ports[id] }, peers, group }),
   }
 }
 
@@ -91,35 +95,4 @@ test('strong calls are linearizable across both switches and a restart of the le
   const entries = await back.state.map('m').entries(STRONG)
   expect(entries.map(([key]) => key)).toEqual(['ann', 'k0', 'k1'])
   await eventually(() => expect(out.state.map('m').entries()).toEqual(entries))
-})
-
-test.skipIf(RELEASED === '')('a group works on with a member of the release, and has strong state once that is upgraded', async () => {
-  const released: typeof startNode = (await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)).startNode
-  const { home, member } = await newGroup()
-  const [a] = await Promise.all([member('a'), member('b')])
-  const map = a.state.map('m')
-  // In the second round, the group has agreed on the machine before the old member comes back.
-  for (const round of ['first', 'second']) {
-    const old = await member('c', released)
-    const [kv, oldKv] = await Promise.all([a.kv, old.kv])
-    const refusal = { code: 'ERR_ASS_GROUP_OUTDATED', details: { outdated: ['c'] } }
-    await Promise.all([map.set('k', 1, STRONG), map.setConsistency('strong')].map((call) => expect(call).rejects.toMatchObject(refusal)))
-    map.set('k', round)
-    await a.state.flush()
-    for (let key = 0; key < 40; key += 1) await kv.put(`${round}${key}`, round)
-    expect(await oldKv.get(`${round}39`)).toBeDefined()
-    await old.close()
-    rmSync(join(home, 'c'), { recursive: true })
-    const fromSnapshot = await member('c', released)
-    await kv.restore((await fromSnapshot.kv).backup())
-    expect(await (await fromSnapshot.kv).get(`${round}0`)).toBeDefined()
-    await fromSnapshot.close()
-    const { appliedIndex } = a.group.status()
-    const upgraded = await member('c')
-    expect(await upgraded.state.map('m').get('k', STRONG)).toBe(round)
-    if (round === 'second') await map.set('k', 'strong', STRONG)
-    await eventually(() => expect(a.group.status().appliedIndex).toBeGreaterThan(appliedIndex))
-    await upgraded.close()
-  }
-  expect(await map.get('k', STRONG)).toBe('strong')
 })

@@ -31,16 +31,7 @@ export interface ClusterOptions {
   /** The members that open a port for peers. @defaultValue all */
   readonly borders?: readonly string[]
   readonly node?: Partial<NodeOptions>
-  /** The version that a member runs. @defaultValue today's */
-  readonly buildOf?: (member: string) => Build | undefined
 }
-
-export interface Build {
-  readonly startNode: typeof startNode
-  readonly startControl: typeof startControl
-  readonly startFederation: typeof startFederation
-}
-const TODAY: Build = { startNode, startControl, startFederation }
 
 /** The rounds of the loop and of the catalogue come five times as often. */
 const tickClock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs / 5, callback) }
@@ -166,8 +157,7 @@ export class Clusters {
     const directory = this.#directory(cluster, id)
     const tls = await openIdentity(directory)
     const trust = await openTrustStore(directory)
-    const build = options.buildOf?.(id) ?? TODAY
-    const node = await build.startNode({
+    const node = await startNode({
       id,
       dataDirectory: join(this.home, cluster.name, id, 'data'),
       tls,
@@ -179,9 +169,9 @@ export class Clusters {
       peers: Object.fromEntries(cluster.members.flatMap((other) => (other.node.id === id ? [] : [[other.node.id, other.node.address]]))),
       ...options.node,
     })
-    const control = build.startControl(node, { clock: this.clock, tickClock })
+    const control = startControl(node, { clock: this.clock, tickClock })
     const listen = (options.borders ?? ids).includes(id) ? { host: '127.0.0.1', port: 0 } : undefined
-    const federation = await build.startFederation(node, control, { directory, listen, clock: this.clock, tickClock })
+    const federation = await startFederation(node, control, { directory, listen, clock: this.clock, tickClock })
     const close = async (): Promise<void> => {
       await federation.close()
       await node.close()

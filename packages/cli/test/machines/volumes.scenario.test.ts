@@ -1,7 +1,7 @@
 // Volumes and new versions of an image, on nodes that are processes. Each test boots many times, so they run only in the long form.
 import { type ChildProcess, execFile, execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
+import { mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { WorkloadStatus } from '@dwcp/core'
 import { findKernel, inspectHost, machineDirectory } from '@dwcp/core/machines'
@@ -12,13 +12,12 @@ import { processesIn } from '../qemu-processes.ts'
 import { twoBuilds } from '../two-builds.ts'
 import { file, folder, symlink, writeLayout } from './containers/layer-tar.ts'
 
-const RELEASED = process.env['DWCP_FOURTH_RELEASE'] ?? ''
 const kernel = findKernel()
 const canBoot = kernel.isPresent && (await inspectHost()).problem === undefined
 const LONG = { timeout: 1_500_000 }
 const WAIT = { timeout: 240_000, interval: 500 }
 const QUICK = ['--healthy-for', '2s']
-const { directoryOf, start } = twoBuilds(RELEASED)
+const { directoryOf, start } = twoBuilds('')
 
 /** Each boot adds its version to a file in the volume and to one outside, and prints both. */
 const SERVER = `trap 'exit 0' TERM
@@ -241,29 +240,5 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     expect(await cut).toContain('during the trial')
     await logged('a', 'two has 1 1 two slow slow two and two two')
     await expect.poll(() => on('a', 'ps'), WAIT).toContain('its trial was cut short twice')
-  })
-
-  test.skipIf(!existsSync(RELEASED))('is refused by 3.1.0, and for a machine that it has made, which runs on', LONG, async () => {
-    endGuestsAfterwards()
-    const { address } = await start('today', 'a', nodeWords())
-    await start('released', 'old', nodeWords('--join', address))
-    await expect.poll(() => on('a', 'fleet'), WAIT).toContain('2 of 2 alive')
-    const words = ['start', '--image', image('1'), '--id', 'app']
-    await expect(on('a', ...words, '--on', 'old', '--volume', 'data:/data')).rejects.toThrow('too old')
-    await expect(on('old', ...words, '--volume', 'data:/data')).rejects.toThrow('has no argument "volumes"')
-    await on('a', ...words, '--on', 'old')
-    await logged('old', '1 has 1 and')
-    await expect(on('a', 'upgrade', 'app', '--image', image('two'))).rejects.toThrow('older version')
-    await on('a', 'migrate', 'app', '--to', 'a', '--exceed-downtime')
-    await expect(on('a', 'upgrade', 'app', '--image', image('two'))).rejects.toThrow('copy the data over the network')
-    await on('a', 'stop', 'app')
-    await expect(on('a', ...words, '--volume', 'data:/data')).rejects.toThrow('cannot take a volume')
-    await on('a', ...words, '--env', 'WORD=!')
-    await logged('a', '1! has 1 1 and 1 1')
-    expect(existsSync(diskOf('a', 1))).toBe(false)
-    await on('a', 'end', 'app')
-
-    await on('a', 'start', '--image', image('1'), '--id', 'new', '--volume', 'data:/var/data')
-    await expect(on('a', 'migrate', 'new', '--to', 'old')).rejects.toThrow('too old')
   })
 })

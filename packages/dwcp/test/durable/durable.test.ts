@@ -1,16 +1,14 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import { type DrainProgress, type DwcpNode, formatAddress, kv, type startNode } from '../../src/index.ts'
+import { expect, test, vi } from 'vitest'
+import { type DrainProgress, type DwcpNode, formatAddress, kv } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
-const RELEASED = process.env['DWCP_FIRST_RELEASE'] ?? ''
 const program = await loadWorkload('kv')
 /** The same code with an empty custom section. */
 const otherProgram = Uint8Array.from([...program, 0, 2, 1, 120])
@@ -230,37 +228,4 @@ test('members run one workload between them, which outlasts a drain and the clos
   await fails(nodes.start(second.id), 'ERR_CORE_STORED_WORKLOAD')
   await third.end('store')
   await eventually(() => expect([first, third].flatMap(({ id }) => images(nodes, id))).toEqual([]))
-})
-
-test.runIf(RELEASED)('a node of the release gets no durable workload, and a roll-back to it loses none', async () => {
-  const nodes = new TestNodes()
-  const released: { startNode: typeof startNode } = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
-  const old = await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })
-  onTestFinished(() => old.close())
-  await old.run(program, { id: 'former' })
-  const a = await nodes.start('a')
-  await a.run(program, STORE)
-  const counter = await counterOn(a)
-  await expect(a.migrate('store', old.address)).rejects.toThrow('b has a version that cannot keep it on disk')
-  await old.close()
-  const b = await nodes.start('b', { join: [a.address] })
-  await acquainted(a, b)
-  await counter.during(() => a.migrate('store', 'b'))
-  expect(b.workloads()).toMatchObject([
-    { id: 'former', state: 'ended' },
-    { id: 'store', durable: { condition: 'running' } },
-  ])
-  await b.close()
-  await (await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })).close()
-  const upgraded = await nodes.start('b', { join: [a.address] })
-  await counter.raise()
-
-  await upgraded.close()
-  const again = await released.startNode({ id: 'b', dataDirectory: join(nodes.home, 'b'), plaintext: true })
-  await again.run(program, { id: 'store' })
-  await again.close()
-  const last = await nodes.start('b', { join: [a.address] })
-  expect(statusOn(last)?.reason).toContain('an older version has run another workload named store')
-  await last.revive('store')
-  await counter.during(() => last.migrate('store', a.address))
 })

@@ -1,12 +1,11 @@
-// DWCP_RELEASED names a build of 3.3.0, and DWCP_FIFTH_RELEASE one of 3.2.0. Their classes and nodes work together with today's.
+// Classes that a release has built are upgraded to today's and back. `npm run test:released` runs this.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { moduleTraits } from '@dwcp/migration'
 import { buildProgram } from '@dwcp/program'
-import { reservePort } from '@dwcp/sim'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 
 interface Cart {
@@ -16,6 +15,7 @@ interface Cart {
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
 const FIFTH_RELEASE = process.env['DWCP_FIFTH_RELEASE'] ?? ''
+const SIXTH_RELEASE = process.env['DWCP_SIXTH_RELEASE'] ?? ''
 const LONG = { timeout: 300_000 }
 const LIST = 'static migrations = { 1: { up(f) { const { price: price1 } = f; f.price = price1 * 100 }, down(f) { f.price /= 100 } } }'
 const LIBRARY = `let texts
@@ -37,12 +37,18 @@ async function build(members: string, release?: string, made = 'Sum'): Promise<U
   }
 }
 
-test.skipIf(RELEASED === '').each([false, true])('a class of 3.3.0 goes up and down on either node (sleeps: %s)', LONG, async (sleeps) => {
+test.for([
+  ['the last release', false, RELEASED],
+  ['the last release', true, RELEASED],
+  ['3.3.0', false, SIXTH_RELEASE],
+  ['3.3.0', true, SIXTH_RELEASE],
+] as const)('a class of %s goes up and down on either node (sleeps: %s)', LONG, async ([_name, sleeps, release], { skip }) => {
+  skip(release === '')
   const head = `static sleeps = ${sleeps};`
-  const [first, released, today] = await Promise.all([build(head, RELEASED), build(head + LIST, RELEASED), build(head + LIST)])
+  const [first, released, today] = await Promise.all([build(head, release), build(head + LIST, release), build(head + LIST)])
   expect(moduleTraits(today).migrations?.[0]?.digest).toBe(moduleTraits(released).migrations?.[0]?.digest)
   const stage = openStage()
-  const older = await stage.node('a', {}, await load(RELEASED, 'dwcp'))
+  const older = await stage.node('a', {}, await load(release, 'dwcp'))
   await older.run(first, { id: 'cart', durable: true })
   await older.program<Cart>('cart', 'ann').add()
   for (const next of [today, released, first, released]) await older.upgrade('cart', next)
@@ -56,9 +62,9 @@ test.skipIf(RELEASED === '').each([false, true])('a class of 3.3.0 goes up and d
   expect(await cart.look()).toEqual([700, 5])
 })
 
-test.skipIf(RELEASED === '')('a value of a library that 3.3.0 has left is refused if its JSON throws', LONG, async () => {
+test.skipIf(SIXTH_RELEASE === '')('a value of a library that 3.3.0 has left is refused if its JSON throws', LONG, async () => {
   const node = await openStage().node('a')
-  await node.run(await build('', RELEASED, 'Interned'), { id: 'cart', durable: true })
+  await node.run(await build('', SIXTH_RELEASE, 'Interned'), { id: 'cart', durable: true })
   await node.program<Cart>('cart').add()
   await expect(node.upgrade('cart', await build('', undefined, 'Interned'))).rejects.toThrow('whose toJSON throws')
 })
@@ -71,21 +77,4 @@ test.skipIf(FIFTH_RELEASE === '')('a build of 3.2.0, which ignores the list, is 
   await expect(node.upgrade('old', today)).rejects.toMatchObject({ details: { reason: 'ignored' } })
   await expect(node.upgrade('new', ignoring)).rejects.toMatchObject({ details: { reason: 'ignored' } })
   expect((await node.upgrade('old', later)).upgrade?.warnings).toContainEqual(expect.stringContaining('ignored its static migrations'))
-})
-
-test.skipIf(FIFTH_RELEASE === '')('a copy of a class with migrations does not count on a node of 3.2.0', LONG, async () => {
-  const stage = openStage()
-  const group = { members: ['a', 'b'] }
-  const owner = await stage.node('a', { group })
-  const options = { group, join: [`127.0.0.1:${owner.address.port}`], listen: { host: '127.0.0.1', port: await reservePort() } }
-  const replica = await stage.node('b', options)
-  const until = (status: object): Promise<void> => vi.waitFor(() => expect(owner.workloads('cart')).toMatchObject([status]), 60_000)
-  await owner.run(await build(LIST), { id: 'cart', durable: { replicas: 1 } })
-  await until({ durable: { keepers: ['a', 'b'] } })
-  await replica.close()
-  const older = await stage.node('b', options, await load(FIFTH_RELEASE, 'dwcp'))
-  await until({ status: 'degraded', reason: 'b: it is too old for a class with migrations', durable: { keepers: ['a'] } })
-  await older.close()
-  await stage.node('b', options)
-  await until({ durable: { keepers: ['a', 'b'] } })
 })

@@ -99,7 +99,9 @@ const CASES = {
     const c = await open('c', group)
     const dir = join(home, 'a')
     const words = ['--node-id', 'a', '--dir', dir, '--group', group.join(), '--machines', definitions, '--listen', '127.0.0.1:0']
-    child = spawn(process.execPath, [DWCP, 'node', ...words, '--join', `${b.address.host}:${b.address.port}`], { stdio: 'inherit' })
+    child = spawn(process.execPath, [DWCP, 'node', '--plaintext', ...words, '--join', `${b.address.host}:${b.address.port}`], {
+      stdio: 'inherit',
+    })
     await eventually(() => assert.ok([b, c].every((node) => node.fleet.supports('a', 'machine-images'))))
     const start = [
       'start',

@@ -13,7 +13,7 @@ const startNode = () => start(DWCP, 'run', 'counter.wasm', '--durable', '--node-
 
 let node = startNode()
 await node.prints(/counter runs here/)
-const client = await connectClient({ nodes: [ADDRESS], plaintext: true })
+const client = await connectClient({ nodes: [ADDRESS] })
 const counter = client.program('counter', { timeoutMs: Number.POSITIVE_INFINITY })
 let count = 0
 const countOnce = async () => assert.equal(await counter.add(1), ++count)

@@ -5,9 +5,12 @@ import { join } from 'node:path'
 
 export const DWCP = join(process.cwd(), 'node_modules/@dwcp/cli/dist/main.js')
 
+// The check and its processes must find the same key of their user.
+process.env.XDG_STATE_HOME = join(process.cwd(), 'state')
+
 /** Starts Node with these arguments. */
 export function start(...words) {
-  const child = spawn(process.execPath, words, { env: { ...process.env, XDG_STATE_HOME: join(process.cwd(), 'state') } })
+  const child = spawn(process.execPath, words)
   const kill = () => child.kill('SIGKILL')
   process.on('exit', kill)
   let text = ''

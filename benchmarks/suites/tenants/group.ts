@@ -29,7 +29,7 @@ export class Group implements AsyncDisposable {
     for (const [name, address] of addresses) {
       const peers = [...addresses].flatMap(([peer, at]) => (peer === name ? [] : ['--peer', `${peer}=${at}`]))
       const place = ['--node-id', name, '--dir', join(group.root, name), '--listen', address, '--capacity', capacity]
-      const words = [MAIN, 'node', ...place, '--group', names.join(), ...peers, ...flags]
+      const words = [MAIN, 'node', ...place, '--plaintext', '--group', names.join(), ...peers, ...flags]
       group.#processes.set(name, spawn(process.execPath, words, { env, stdio: ['ignore', 'ignore', 'inherit'] }))
       group.#asked = name
     }

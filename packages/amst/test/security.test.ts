@@ -38,7 +38,7 @@ test('a plaintext peer only claims its name', async () => {
 })
 
 test('plaintext has to be configured, and beyond loopback with the word trusted-network', async () => {
-  await expect(listen({ nodeId: 'b' })).rejects.toMatchObject({ code: 'ERR_AMST_PLAINTEXT_REFUSED' })
+  await expect(listen({ nodeId: 'b', host: '0.0.0.0' })).rejects.toMatchObject({ code: 'ERR_AMST_PLAINTEXT_REFUSED' })
   await expect(listen({ nodeId: 'b', host: '0.0.0.0', plaintext: true })).rejects.toMatchObject({ code: 'ERR_AMST_PLAINTEXT_REFUSED' })
   await expect(connect('192.0.2.1:1', { nodeId: 'a', plaintext: true })).rejects.toMatchObject({ code: 'ERR_AMST_PLAINTEXT_REFUSED' })
   await expect(listen({ nodeId: 'b', tls: tls.b, plaintext: true })).rejects.toThrow(TypeError)

@@ -26,7 +26,7 @@ export type Security = PostQuantumFlag & Credentials
 type Credentials =
   | { readonly tls: TlsCredentials | CredentialSource }
   | { readonly tls: CredentialSource & { readonly nodeId: string }; readonly trust: PeerTrust }
-  | { readonly plaintext: true | 'trusted-network' }
+  | { readonly plaintext?: true | 'trusted-network' }
 
 export interface IdentityFlag {
   readonly identity?: string
@@ -38,7 +38,10 @@ export function addSecurityFlags(command: Command): Command {
     .option('--tls-key <file>', 'the private key (PEM); with --tls-cert and --tls-ca it enables mutual TLS 1.3')
     .option('--tls-cert <file>', 'the certificate (PEM); its CN is the name of the node')
     .option('--tls-ca <file>', 'the certificates of the accepted authorities (PEM)')
-    .option('--plaintext [scope]', 'no TLS; works on loopback only, or with the scope trusted-network for everyone who can reach the port')
+    .option(
+      '--plaintext [scope]',
+      'no TLS, so every user of this host gets in; with the scope trusted-network, everyone who can reach the port (default: TLS on loopback, with a key of this user)',
+    )
 }
 
 /** The flag also sets the default of `node:tls`, so that it holds for the HTTPS that this process serves and fetches. */
@@ -53,7 +56,7 @@ export function addPostQuantumFlag(command: Command): Command {
 }
 
 /**
- * Reads the credentials that the flags name. Without any flag the result is plaintext, which is allowed on loopback only.
+ * Reads the credentials that the flags name. Without any flag there are none, so that the transport takes this user's key.
  *
  * @throws `ERR_CLI_USAGE`, and the errors of opening an identity and its trust store.
  */
@@ -61,11 +64,12 @@ export async function readSecurity(flags: SecurityFlags): Promise<Security> {
   const { postQuantum } = flags
   const credentials = await readCredentials(flags)
   if (postQuantum === undefined) return credentials
-  if ('plaintext' in credentials) throw needsTls()
+  if (!('tls' in credentials)) throw needsTls()
   return { ...credentials, postQuantum }
 }
 
-export const needsTls = (): Error => usageError('--post-quantum needs TLS: give --identity, or --tls-key, --tls-cert and --tls-ca')
+export const needsTls = (): Error =>
+  usageError('--post-quantum needs TLS with certificates: give --identity, or --tls-key, --tls-cert and --tls-ca')
 
 async function readCredentials(flags: SecurityFlags): Promise<Credentials> {
   const { identity, tlsKey, tlsCert, tlsCa, plaintext } = flags
@@ -75,7 +79,8 @@ async function readCredentials(flags: SecurityFlags): Promise<Credentials> {
     return readIdentity(resolve(identity))
   }
   if (tlsKey === undefined && tlsCert === undefined && tlsCa === undefined) {
-    if (plaintext === undefined || plaintext === true || plaintext === 'loopback') return { plaintext: true }
+    if (plaintext === undefined) return {}
+    if (plaintext === true || plaintext === 'loopback') return { plaintext: true }
     if (plaintext === 'trusted-network') return { plaintext }
     throw usageError(`--plaintext ${plaintext}: write --plaintext, or --plaintext trusted-network`)
   }

@@ -28,7 +28,7 @@ async function startMember(home: string, id: string) {
     expect(result.status).toBe(status)
   }
   const { caller } = await reachFleet([directory])
-  const client = await connectClient({ nodes: [started.address], plaintext: true })
+  const client = await connectClient({ nodes: [started.address] })
   const close = async (): Promise<void> => {
     caller.close()
     await client.close()

@@ -19,7 +19,7 @@ let home: string
 let node: DwcpNode
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'dwcp-client-'))
-  node = await startNode({ id: 'only', dataDirectory: home, plaintext: true })
+  node = await startNode({ id: 'only', dataDirectory: home })
 })
 afterAll(async () => {
   await node.close()
@@ -43,7 +43,7 @@ test('talks to every workload, counts, and proves all of their state', async () 
     await node.run((await loadProgram('file' in each ? each.file : each.program)).module, { id, seed: 1 })
     await caller.call(
       'begin',
-      { nodes, plaintext: true, order: { ...order, ledgerBytes: 64 * 1024 } },
+      { nodes, plaintext: false, order: { ...order, ledgerBytes: 64 * 1024 } },
       { onEvent: (event) => filled.push(event) },
     )
   }
@@ -85,7 +85,7 @@ test('talks to every workload, counts, and proves all of their state', async () 
 test('the client gives up a request at once when the demo is gone', async () => {
   const input = new PassThrough()
   const output = new PassThrough()
-  const args = { nodes: [`127.0.0.1:${await reservePort()}`], plaintext: true, order: planWorkloads({ workload: 'kv' })[0]?.order }
+  const args = { nodes: [`127.0.0.1:${await reservePort()}`], plaintext: false, order: planWorkloads({ workload: 'kv' })[0]?.order }
   input.end(`${JSON.stringify({ id: 1, op: 'begin', args })}\n`)
   const [answer] = await Promise.all([text(output), runClientProcess({ input, output })])
   expect(JSON.parse(answer)).toMatchObject({ id: 1, error: { code: 'ERR_CLI_INTERRUPTED' } })
@@ -100,7 +100,7 @@ test('a plan refuses amounts out of range and has what was asked for, the main w
 
 test('a proof that takes its time is not overtaken by the requests that go on', { timeout: 60_000 }, async () => {
   await node.run(await loadWorkload('hash-chain'), { id: 'overtaken' })
-  await using client = await connectClient({ nodes: [node.address], plaintext: true })
+  await using client = await connectClient({ nodes: [node.address] })
   const chain = createChainTester()
   const late = async (reply: Uint8Array) => demo.settle(5, 200).then(() => reply)
   const verify: typeof chain.verify = (ask, onProgress) => chain.verify((payload) => ask(payload).then(late), onProgress)

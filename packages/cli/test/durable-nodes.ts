@@ -1,9 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { existsSync, writeFileSync } from 'node:fs'
+import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connectClient, kv } from '@dwcp/core'
+import { defaultSecurity } from '@dwcp/core/transfer'
 import { expect, onTestFinished } from 'vitest'
 import { type Run, run } from './command-line.ts'
 
@@ -29,8 +31,17 @@ export async function openHome(): Promise<string> {
   return home
 }
 
-/** Starts a node in a process of its own, and waits until it listens. */
-export async function startIn(home: string, ...words: readonly string[]): Promise<StartedNode> {
+/** Gives the processes whose `XDG_STATE_HOME` is `home` the key of this process, so that its nodes and clients reach theirs. */
+async function shareUserKey(home: string): Promise<void> {
+  const { tls } = await defaultSecurity('test', {})
+  await mkdir(join(home, 'dwcp-user'), { recursive: true })
+  const path = join(home, 'dwcp-user', 'key.pem')
+  if (!existsSync(path)) writeFileSync(path, tls?.key ?? '', { mode: 0o600 })
+}
+
+/** Starts a command in a process of its own, which ends with the test. */
+export async function spawnIn(home: string, ...words: readonly string[]): Promise<Omit<StartedNode, 'address' | 'dwcp'>> {
+  await shareUserKey(home)
   const env = { ...process.env, XDG_STATE_HOME: home }
   const child = spawn(process.execPath, [MAIN, ...words], { env, stdio: ['ignore', 'pipe', 'inherit'] })
   const closed = once(child, 'close')
@@ -42,21 +53,20 @@ export async function startIn(home: string, ...words: readonly string[]): Promis
   let printed = ''
   child.stdout.on('data', (text) => (printed += text))
   const prints = (text: string | RegExp): Promise<void> => expect.poll(() => printed, WAIT).toMatch(text)
-  await prints('state in')
-  const [, address = '', directory = ''] = /listens on (\S+), state in (.+)/.exec(printed) ?? []
-  return {
-    child,
-    address,
-    prints,
-    printed: () => printed,
-    stop,
-    dwcp: (...command: readonly string[]) => run(...command, '--dir', directory),
-  }
+  return { child, prints, printed: () => printed, stop }
+}
+
+/** Starts a node in a process of its own, and waits until it listens. */
+export async function startIn(home: string, ...words: readonly string[]): Promise<StartedNode> {
+  const started = await spawnIn(home, ...words)
+  await started.prints('state in')
+  const [, address = '', directory = ''] = /listens on (\S+), state in (.+)/.exec(started.printed()) ?? []
+  return { ...started, address, dwcp: (...command: readonly string[]) => run(...command, '--dir', directory) }
 }
 
 /** Returns a function that raises a number in the workload `kv`, and names the node that has answered. */
 export async function counterAt(address: string): Promise<() => Promise<string>> {
-  const client = await connectClient({ nodes: [address], plaintext: true })
+  const client = await connectClient({ nodes: [address] })
   onTestFinished(() => client.close())
   let count = 0
   return async () => {

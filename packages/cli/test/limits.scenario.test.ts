@@ -40,7 +40,7 @@ export default class {
 async function nodeIn(home: string, id: string, options = {}): ReturnType<typeof startNode> {
   // On a busy machine, carrying so large an object takes longer than the default allows.
   const wasm = { stopTimeoutMs: 120_000 }
-  const node = await startNode({ id, dataDirectory: join(home, id), plaintext: true, control: true, wasm, ...options })
+  const node = await startNode({ id, dataDirectory: join(home, id), control: true, wasm, ...options })
   onTestFinished(() => node.close())
   return node
 }

@@ -53,7 +53,7 @@ async function start(id: string, program?: string, fleet: ForegroundOptions['fle
     peers: {},
     fleet,
     mode: 'auto',
-    security: { plaintext: true },
+    security: {},
     output,
     signal: end.signal,
     ...(program === undefined ? {} : { program: { source: program, seed: 1 } }),

@@ -44,7 +44,7 @@ async function startMember(id: string, ...more: readonly string[]) {
     ...more,
   )
   await member.prints('leads the group')
-  const client = await connectClient({ nodes: [member.address], plaintext: true })
+  const client = await connectClient({ nodes: [member.address] })
   onTestFinished(() => client.close())
   const room = (object: string) => client.program<Room>('room', object)
   const json = async (...words: readonly string[]) => lastObject(await member.dwcp(...words, '--json'))

@@ -22,7 +22,7 @@ describe('classes', () => {
   async function startLeader(id: string) {
     const member = await start(id, '--group', id)
     await member.prints('leads the group')
-    const client = await connectClient({ nodes: [member.address], plaintext: true })
+    const client = await connectClient({ nodes: [member.address] })
     onTestFinished(() => client.close())
     const cart = (number: number) => client.program<Cart>('cart', `cart-${number}`)
     /** Wakes every object. The first one has the `later` items too. */

@@ -98,7 +98,7 @@ export class Crowd {
 
   /** Makes all objects, and then lets each caller go on with its share of them. */
   async begin(nodes: readonly string[]): Promise<void> {
-    const client = await connectClient({ nodes, plaintext: true })
+    const client = await connectClient({ nodes })
     this.#client = client
     onTestFinished(() => ((this.#isOver = true), client.close()))
     await this.#forAll((index) => this.#raise(index, 'at once'))

@@ -103,7 +103,7 @@ test.each([false, true])(
     const nodes = await Promise.all([0, 1].map(start))
     let owner = 0
     expect(await nodes[0]?.dwcp('start', join(home, 'jobs.ts'), '--durable')).toMatchObject({ status: 0 })
-    await using client = await connectClient({ nodes: addresses, plaintext: true })
+    await using client = await connectClient({ nodes: addresses })
     await using web = await serveProgram(client, 'jobs', { objects: 'admit' })
     const call = (job: Job, method: string, ...args: unknown[]): Promise<unknown> =>
       client.programs.call({ workload: 'jobs', object: job.object }, method, [job.id, ...args])

@@ -135,12 +135,12 @@ test.skipIf(!isRoot && process.env['CI'] !== 'true')(
     mkdirSync(join(from, 'closed'), 0o700)
     for (const one of ['open', 'small', 'large']) writeFileSync(join(from, one), Buffer.alloc(one === 'large' ? 2 * MIB : 5))
     for (const one of ['small', 'large']) chmodSync(join(from, one), 0o600)
-    const { at } = await serveAs(NOBODY, from, '--read-only')
-    const got = await run('get', `${at}/`, to)
+    const { at } = await serveAs(NOBODY, from, '--read-only', '--plaintext')
+    const got = await run('get', '--plaintext', `${at}/`, to)
     expect(got.status).toBe(1)
     for (const one of ['closed', 'small', 'large']) expect(got.stdout).toContain(`failed  ${one}  EACCES\n`)
     expect(readdirSync(to)).toEqual(['open'])
-    expect((await run('get', `${at}/closed/`, to)).stderr).toContain('"closed/" cannot be read here (EACCES)')
+    expect((await run('get', '--plaintext', `${at}/closed/`, to)).stderr).toContain('"closed/" cannot be read here (EACCES)')
   },
 )
 
@@ -154,10 +154,11 @@ test.skipIf(!isRoot && process.env['CI'] !== 'true')(
     writeFileSync(join(from, 'shadow'), 'shadow')
     for (const one of ['closed', 'shadow']) chmodSync(join(from, one), 0)
     chownSync(to, NOBODY, NOBODY)
-    const { at } = await serveAs(NOBODY, to)
-    for (const words of [[], [], ['--checksum']]) expect(await run('send', ...words, `${from}/`, at)).toMatchObject({ status: 0 })
+    const { at } = await serveAs(NOBODY, to, '--plaintext')
+    for (const words of [[], [], ['--checksum']])
+      expect(await run('send', '--plaintext', ...words, `${from}/`, at)).toMatchObject({ status: 0 })
     chmodSync(join(from, 'shadow'), 0o640)
-    const changed = await run('send', '--json', `${from}/`, at)
+    const changed = await run('send', '--plaintext', '--json', `${from}/`, at)
     expect(lastObject(changed)).toMatchObject({ keptFiles: 2, movedFiles: 0, failed: 0 })
     expect(['closed', 'shadow'].map((one) => statSync(join(to, one)).mode & 0o777)).toEqual([0, 0o640])
   },
@@ -272,7 +273,7 @@ test('a server that comes back is found again, and the transfer goes on by itsel
 
 test('a server that loses every connection is given up after --retry-for', async () => {
   const { listen } = await import('@dwcp/core/transfer')
-  const server = await listen({ nodeId: 'b', plaintext: true })
+  const server = await listen({ nodeId: 'b' })
   onTestFinished(() => server.destroy())
   let sessions = 0
   void (async () => {

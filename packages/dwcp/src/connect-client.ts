@@ -1,5 +1,5 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
-import { keyExchangeOptions } from '@dwcp/amst/sessions'
+import { defaultSecurity, keyExchangeOptions } from '@dwcp/amst/sessions'
 import {
   checkArray,
   checkInteger,
@@ -16,7 +16,6 @@ import {
   type Address,
   type Clock,
   type CredentialSource,
-  DwcpError,
   type Logger,
   type PeerTrust,
   systemClock,
@@ -44,9 +43,11 @@ export interface ClientOptions {
    * @defaultValue the certificate's name with `tls`, and otherwise a random one
    */
   readonly id?: string
+  /** The credentials for mutual TLS 1.3. @defaultValue this user's key, which reaches the nodes of this user on loopback */
   readonly tls?: TlsCredentials | CredentialSource
   /** Decides which nodes are trusted. The client adds to a store of `openTrustStore` whom the authority admits and revokes later. */
   readonly trust?: PeerTrust
+  /** Whether to connect without TLS, as the nodes must then do too. `true` allows it on loopback only. */
   readonly plaintext?: boolean | 'trusted-network'
   /** `'require'` allows only the post-quantum key exchange, as it does for a node. */
   readonly postQuantum?: 'require'
@@ -103,7 +104,7 @@ const LIMITS = { closeTimeoutMs: 500 }
 /**
  * Creates a client for workloads, wherever they run. It connects with the first request, and tries nodes that are down again.
  *
- * @throws `ERR_CORE_ADDRESS`, `ERR_AMST_PLAINTEXT_REFUSED`; TypeError or RangeError for an option.
+ * @throws `ERR_CORE_ADDRESS`, `ERR_AMST_TLS`; TypeError or RangeError for an option.
  */
 export async function connectClient(options: ConnectClientOptions): Promise<DwcpClient> {
   checkOptions(options)
@@ -116,8 +117,9 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
     logger,
   )
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
+  const byDefault = await defaultSecurity(id, options)
   const linksTo = ({ nodes, tls: own, trust, plaintext }: ConnectClientOptions): ClusterLinks => {
-    const security = withoutUndefined({ tls: own, trust, plaintext, postQuantum })
+    const security = withoutUndefined({ tls: own || byDefault.tls, trust, plaintext, postQuantum })
     return { addresses: nodes.map(addressOf), open: sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...security }) }
   }
   const { addresses, open } = linksTo(options)
@@ -162,11 +164,7 @@ function checkOptions(options: ConnectClientOptions): void {
   if (tls && plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
   if (options.postQuantum && !tls) throw new TypeError('"postQuantum" needs "tls"')
   keyExchangeOptions(options.postQuantum)
-  if (!tls && !plaintext)
-    throw new DwcpError(
-      'ERR_AMST_PLAINTEXT_REFUSED',
-      'no "tls" was given: give the identity of this client, or plaintext: true for loopback',
-    )
+  if (trust && !tls && !plaintext) throw new TypeError('"trust" needs "tls"')
   if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
   if (logger) checkObject('logger', logger)
   if (options.clusters !== undefined) checkObject('clusters', options.clusters)

@@ -34,6 +34,7 @@ export {
   type ConnectOptions,
   connect,
   createTransport,
+  defaultSecurity,
   fileSource,
   keyExchangeOptions,
   type ListenOptions,

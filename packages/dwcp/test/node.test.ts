@@ -245,8 +245,10 @@ describe('a node', () => {
     expect(await codeOf(node('a'))).toBe('ERR_MIGRATION_JOURNAL_LOCKED')
   })
 
-  test('needs TLS, or a word that it is not wanted', async () => {
-    await expect(startNode({ id: 'a', dataDirectory: join(root, 'a') })).rejects.toMatchObject({ code: 'ERR_AMST_PLAINTEXT_REFUSED' })
+  test('beyond loopback needs certificates, or a word that they are not wanted', async () => {
+    await expect(startNode({ id: 'a', dataDirectory: join(root, 'a'), listen: { host: '0.0.0.0' } })).rejects.toMatchObject({
+      code: 'ERR_AMST_PLAINTEXT_REFUSED',
+    })
     await expect(
       startNode({ id: 'a', dataDirectory: join(root, 'a'), plaintext: true, listen: { host: '0.0.0.0' } }),
     ).rejects.toMatchObject({ code: 'ERR_AMST_PLAINTEXT_REFUSED' })

@@ -5,7 +5,7 @@ import { type Clock, type CredentialSource, isDwcpError, type Logger, type NodeI
 import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
 import { certifiedName, checkTrust, dateFault, fingerprint, tlsOptions } from '../protocol/credentials.js'
-import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
+import { encodeHello, type HelloOf, mismatch } from '../protocol/handshake-messages.js'
 import { readHello } from '../protocol/read-handshake.js'
 import type { Stream } from '../streams/stream.js'
 import { answerEnrollments } from './enrollment.js'
@@ -192,7 +192,7 @@ export class ConnectionAcceptor {
         this.#environment.sessions.joinLane(socket, hello)
         return void this.#unauthenticated.delete(key)
       }
-      if (hello.kind !== 'seal') throw amstError('ERR_AMST_SECURITY_MISMATCH', 'this listener speaks TLS 1.3 only')
+      if (hello.kind !== 'seal') throw mismatch('this listener speaks TLS 1.3 only')
       const stream = this.#environment.sessions.joinSealed(socket, rest, hello)
       // No refusal is sent: the caller would take it for encrypted frames.
       if (stream) this.#awaitProof(key, stream)

@@ -2,6 +2,7 @@ import { checkOneOf } from '@dwcp/base'
 import { type Address, systemClock } from '@dwcp/interface'
 import { parseAddress } from '../address.js'
 import { checkOptions } from '../check-options.js'
+import { secured } from '../protocol/user-key.js'
 import type { Session } from '../session/session-types.js'
 import { SESSION_MODES } from '../streams/path-mode.js'
 import type { ConnectOptions } from './connect-options.js'
@@ -21,7 +22,8 @@ export async function connect(address: Address | string, options: ConnectOptions
   try {
     checkOneOf('mode', options.mode ?? 'auto', SESSION_MODES)
     const to = parseAddress(address)
-    return (await (options.tls && options.relays?.length ? raceRelays(to, options) : openSession(to, options, {}))).session
+    if (options.tls && options.relays?.length) return (await raceRelays(to, options)).session
+    return (await openSession(to, await secured(options.nodeId, options), {})).session
   } catch (error) {
     options.socket?.destroy()
     throw error

@@ -14,6 +14,7 @@ import {
 } from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
 import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange.js'
+import { userKeyPathOf } from '../protocol/user-key.js'
 
 /** The credentials of the dialling end. Without `tls` it speaks plaintext; `'anonymous'` is TLS that authenticates neither end. */
 export interface DialSecurity extends Pick<SecurityOptions, 'trust' | 'notices'> {
@@ -73,7 +74,8 @@ export function dial(
     const closed = (): void => settle(amstError('ERR_AMST_UNREACHABLE', `${where} closed the connection at once`, { retryable: true }))
     const refused = (cause: Error): void => {
       if (codeOf(cause).endsWith('ALERT_HANDSHAKE_FAILURE')) return settle(noCommonGroup(where, postQuantum, cause))
-      if (codeOf(cause).startsWith('ERR_SSL') || (isConnected && tls && !isNetworkFailure(cause))) return settle(tlsFailure(where, cause))
+      if (codeOf(cause).startsWith('ERR_SSL') || (isConnected && tls && !isNetworkFailure(cause)))
+        return settle(tlsFailure(where, cause, tls))
       settle(amstError('ERR_AMST_UNREACHABLE', `${where} cannot be reached: ${cause.message}`, { retryable: true, cause }))
     }
     signal.addEventListener('abort', abort, { once: true })
@@ -149,8 +151,13 @@ const NOT_TLS: readonly string[] = [
 ]
 
 /** Explains a TLS error. With TLS 1.3 it may come after the handshake, when the listener has refused this end's certificate. */
-export function tlsFailure(where: string, cause: Error): Error {
+export function tlsFailure(where: string, cause: Error, tls: DialSecurity['tls']): Error {
   if (NOT_TLS.includes(codeOf(cause))) return mismatch(`${where} speaks plaintext and this end TLS 1.3`)
+  const userKey = userKeyPathOf(tls)
+  if (userKey !== undefined) {
+    const remedy = 'it needs --identity or --tls-… ("tls" in a program), or else the same user and XDG_STATE_HOME at both ends'
+    return amstError('ERR_AMST_TLS', `${where} does not have this user's key ${userKey}: ${remedy}`, { cause })
+  }
   const why =
     dateFault(codeOf(cause), 'its certificate', 'this host') ?? `${cause.message}: check both certificates, their authorities and dates`
   return amstError('ERR_AMST_TLS', `TLS with ${where} failed: ${why}`, { cause })

@@ -67,7 +67,7 @@ export async function exchangeHellos(
     socket.destroy()
     const code = codeOf(error)
     const where = writeAddress(address)
-    if (security.tls && code.startsWith('ERR_SSL')) throw tlsFailure(where, asError(error))
+    if (security.tls && code.startsWith('ERR_SSL')) throw tlsFailure(where, asError(error), security.tls)
     if (code.startsWith('ERR_AMST') || code === 'ERR_UNKNOWN') throw error
     throw amstError('ERR_AMST_UNREACHABLE', `${where} broke off: ${messageOf(error)}`, { retryable: true, cause: error })
   }

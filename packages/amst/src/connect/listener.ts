@@ -15,6 +15,7 @@ import { ADDRESSES_MAX, encodeHello, type HelloOf, transportParametersOf } from 
 import { keyExchangeOf } from '../protocol/key-exchange.js'
 import { agreeVersion } from '../protocol/protocol-version.js'
 import { ReplayWindow } from '../protocol/replay-window.js'
+import { secured } from '../protocol/user-key.js'
 import { RateLimit } from '../scheduling/rate-limit.js'
 import { TcpSession } from '../session/session.js'
 import type { SessionEnvironment } from '../session/session-environment.js'
@@ -227,7 +228,7 @@ function otherAddresses(given: readonly (Address | string)[]): readonly string[]
  */
 export async function listen(options: ListenOptions): Promise<Server> {
   checkOptions(options, 'nodeId')
-  return await openListener(options, {})
+  return await openListener(await secured(options.nodeId, options), {})
 }
 
 export async function openListener(options: ListenOptions, hooks: ListenHooks): Promise<Listener> {

@@ -16,11 +16,12 @@ import {
 } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { keyExchangeOptions } from './key-exchange.js'
+import { userKeyPathOf } from './user-key.js'
 
 /** How a session is protected: by TLS 1.3, or not at all. */
 export type Security = 'tls1.3' | 'plaintext'
 
-/** This node's name and credentials. Give either `tls` or `plaintext`. */
+/** This node's name and credentials. Without `tls` and `plaintext`, it uses TLS on loopback with this user's key, and accepts only that user. */
 export interface SecurityOptions {
   /** This node's name. With `tls` it must be the common name (CN) in its certificate, or `<prefix>.<CN>` if `trust` names nodes so. */
   readonly nodeId: NodeId
@@ -60,6 +61,11 @@ loopback.addAddress('::1', 'ipv6')
 export function securityFor(options: SecurityOptions, host: string): Security {
   if (options.trust && (!options.tls || options.domainOf)) throw new TypeError('"trust" needs "tls", and excludes "domainOf"')
   if (options.postQuantum && !options.tls) throw new TypeError('"postQuantum" needs "tls"')
+  if (userKeyPathOf(options.tls) !== undefined && !isLoopback(host))
+    throw amstError(
+      'ERR_AMST_PLAINTEXT_REFUSED',
+      `this user's key holds for loopback only and "${host}" is not: give --identity, or --plaintext trusted-network where everyone who can reach this network is trusted ("tls" or "plaintext" in a program)`,
+    )
   if (options.tls) {
     keyExchangeOptions(options.postQuantum)
     if (options.plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
@@ -76,9 +82,7 @@ export function securityFor(options: SecurityOptions, host: string): Security {
   if (options.plaintext === 'trusted-network' || (options.plaintext === true && isLoopback(host))) return 'plaintext'
   throw amstError(
     'ERR_AMST_PLAINTEXT_REFUSED',
-    options.plaintext
-      ? `plaintext: true holds for loopback only and "${host}" is not: give "tls", or plaintext: 'trusted-network' where everyone who can reach this network is trusted`
-      : 'no "tls" was given: give { key, cert, ca }, or plaintext: true for loopback',
+    `plaintext: true holds for loopback only and "${host}" is not: give "tls", or plaintext: 'trusted-network' where everyone who can reach this network is trusted`,
   )
 }
 

@@ -191,7 +191,10 @@ export function decodeHello(bytes: Buffer): Hello {
 }
 
 export const mismatch = (what: string): Error =>
-  amstError('ERR_AMST_SECURITY_MISMATCH', `${what}: give both ends "tls", or both "plaintext"; it is never negotiated`)
+  amstError(
+    'ERR_AMST_SECURITY_MISMATCH',
+    `${what}: give --plaintext ("plaintext" in a program) to both ends, or to neither; up to 3.4.0 it was the command's default`,
+  )
 
 const REFUSALS = [
   'ERR_AMST_IDENTITY',

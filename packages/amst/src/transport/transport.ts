@@ -44,6 +44,7 @@ import { amstError } from '../errors.js'
 import { type AmstLimits, resolveLimits } from '../limits.js'
 import { deliver } from '../objects/incoming-objects.js'
 import type { SecurityOptions } from '../protocol/credentials.js'
+import { secured } from '../protocol/user-key.js'
 import { RateLimit } from '../scheduling/rate-limit.js'
 import type { TcpSession } from '../session/session.js'
 import type { NotifyOptions } from '../session/session-types.js'
@@ -81,7 +82,7 @@ export async function createTransport(options: TransportOptions): Promise<AmstTr
     checkPositive('idle.afterMs', options.idle.afterMs, { max: TIMER_MS_MAX })
   }
   if (options.streams !== undefined) checkFunction('streams', options.streams)
-  const transport = new SessionTransport(options)
+  const transport = new SessionTransport(await secured(options.self, options))
   await transport.start()
   return transport
 }

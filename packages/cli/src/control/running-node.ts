@@ -21,6 +21,8 @@ export interface NodeStatus extends Partial<Health> {
   readonly id: string
   readonly pid: number
   readonly address: Address
+  readonly hasUserKey?: boolean
+  readonly certificateEndsMs?: number
   readonly workloads: readonly WorkloadStatus[]
   /** The workloads that are off, and whose newest disks the node has. */
   readonly off?: readonly OffWorkloadStatus[]

@@ -46,7 +46,7 @@ export async function runClientProcess(stream: { readonly input: Readable; reado
       if (
         !isNodes(nodes) ||
         !hasFields<ClientOrder>(order, 'id', 'program', 'memory', 'ledgerBytes') ||
-        (plaintext !== true && plaintext !== 'trusted-network')
+        (plaintext !== false && plaintext !== 'trusted-network')
       ) {
         throw cliError('ERR_CLI_CONTROL', 'begin takes { nodes, plaintext, order }')
       }

@@ -11,7 +11,8 @@ import type { DemoLink } from './demo-options.js'
 /** The network between the two nodes: the loopback, or two emulated hosts. */
 export interface DemoNetwork extends AsyncDisposable {
   readonly about: string
-  readonly plaintext: true | 'trusted-network'
+  /** The key of the user holds on loopback only. */
+  readonly plaintext: false | 'trusted-network'
   address(side: 'a' | 'b'): string
   /** The command line that runs `command` on one of the hosts. */
   command(side: 'a' | 'b', command: readonly string[]): readonly string[]
@@ -25,7 +26,7 @@ const QUEUE_MS = 50
 
 const loopback: DemoNetwork = {
   about: 'loopback of this host',
-  plaintext: true,
+  plaintext: false,
   address: () => '127.0.0.1',
   command: (_side, command) => command,
   cleanUp: [],

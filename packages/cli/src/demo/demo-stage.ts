@@ -68,13 +68,13 @@ export async function withCleanUp<Report>({ keep, signal }: StageOptions, run: (
 export async function openStage(directory: string, options: StageOptions, cleanUp: CleanUp): Promise<Stage> {
   const { link = { kind: 'loopback' }, keep = false, signal, flags = [], isGroup = false } = options
   const network = cleanUp.use(await openDemoNetwork(link, keep))
-  const plaintext = network.plaintext === true ? 'loopback' : network.plaintext
+  const security = network.plaintext ? ['--plaintext', network.plaintext] : []
   const start = async (name: 'a' | 'b' | 'c', first?: StagedNode): Promise<StagedNode> => {
     const id = `demo-${name}`
     const home = join(directory, name)
     const side = name === 'b' ? 'b' : 'a'
     await mkdir(home)
-    const words = ['--node-id', id, '--dir', home, '--listen', `${network.address(side)}:0`, '--plaintext', plaintext, '--json']
+    const words = ['--node-id', id, '--dir', home, '--listen', `${network.address(side)}:0`, ...security, '--json']
     if (isGroup) words.push('--group', 'demo-a,demo-b,demo-c', ...(first ? ['--join', first.address] : []))
     const command = network.command(side, ownCommand('node', ...words, ...(keep ? [] : ['--attached']), ...flags))
     const { caller } = cleanUp.use(await startNodeProcess(command, { directory: home, signal, stay: keep }))

@@ -46,9 +46,9 @@ function startCommands(nodes: readonly string[], flags: InitFlags): Readonly<Rec
   const security = securityArguments(flags)
   if (flags.postQuantum && flags.identity === undefined && flags.tlsKey === undefined) throw needsTls()
   const remote = members.find(([, address]) => !isLoopback(parseAddress(address, 'init').host))
-  if (remote !== undefined && security.length === 0) {
+  if (remote !== undefined && (security.length === 0 || flags.plaintext === true)) {
     const how = 'give --identity (dwcp trust init makes one), --tls-…, or --plaintext trusted-network'
-    throw usageError(`init: ${remote[1]} is not on loopback, where nodes talk to each other in plain text: ${how}`)
+    throw usageError(`init: ${remote[1]} is not on loopback, where nodes know each other by their user's key: ${how}`)
   }
   const group = [
     Object.keys(peers).join(','),
@@ -73,7 +73,7 @@ function securityArguments({ identity, plaintext, postQuantum, tlsCa, tlsCert, t
     '--plaintext': plaintext,
     '--post-quantum': postQuantum,
   }
-  return Object.entries(named).flatMap(([flag, value]) => (typeof value === 'string' ? [flag, value] : []))
+  return Object.entries(named).flatMap(([flag, value]) => (typeof value === 'string' ? [flag, value] : value ? [flag] : []))
 }
 
 const isLoopback = (host: string): boolean => host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { withoutUndefined, writeAddress } from '@dwcp/base'
 import type { FeedOptions } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
@@ -12,7 +13,7 @@ import { addSecurityFlags, readSecurity, type SecurityFlags } from '../security-
 import { noNode, reachNodes } from '../state-directory.js'
 import { bytesRecord, bytesText } from '../text-of-bytes.js'
 import { formatDuration, parseDuration } from '../units.js'
-import { hasSecurityFlags, notedSecurity } from './client-security.js'
+import { hasSecurityFlags, type NotedSecurity, notedSecurity } from './client-security.js'
 
 interface CallFlags extends ClientFlags, Pick<FeedOptions, 'from'> {
   readonly object?: string
@@ -94,10 +95,6 @@ export function addClientCommands(program: Command): void {
 }
 
 function withHint(error: unknown): never {
-  if (isDwcpError(error, 'ERR_AMST_SECURITY_MISMATCH'))
-    throw new DwcpError(error.code, `${error.message} (a node with TLS needs --identity, or --tls-key, --tls-cert and --tls-ca)`, {
-      cause: error,
-    })
   if (!isDwcpError(error, 'ERR_PROGRAM_NO_MEMBER')) throw error
   throw new DwcpError(error.code, `${error.message} (a feed needs --follow)`, { cause: error })
 }
@@ -141,15 +138,17 @@ function addClientFlags(command: Command): Command {
 
 async function connect(workload: string, flags: ClientFlags): Promise<WorkloadCaller> {
   if (flags.api !== undefined) return (await import('../control/api-caller.js')).workloadsAt(flags.api)
-  const { nodes, security } =
+  const { nodes, security }: Awaited<ReturnType<typeof ownNodes>> =
     flags.nodes === undefined ? await ownNodes(workload, flags.dir ?? []) : { nodes: flags.nodes.split(','), security: {} }
   for (const node of nodes) parseAddress(node, '--nodes')
   const { connectClient } = await import('@dwcp/core')
-  return connectClient({ nodes, ...(await readSecurity(hasSecurityFlags(flags) ? flags : { ...security, ...flags })) })
+  const { defaultSecurity } = await import('@dwcp/core/transfer')
+  const chosen = await readSecurity(hasSecurityFlags(flags) ? flags : { ...security, ...flags })
+  return connectClient({ nodes, ...chosen, ...(await defaultSecurity(`client-${randomUUID()}`, chosen, security.stateHome)) })
 }
 
 /** The addresses of this user's nodes, and the security flags of the one that knows the workload, or else of the first. */
-async function ownNodes(workload: string, directories: readonly string[]): Promise<{ nodes: readonly string[]; security: SecurityFlags }> {
+async function ownNodes(workload: string, directories: readonly string[]): Promise<{ nodes: readonly string[]; security: NotedSecurity }> {
   const found: { readonly directory: string; readonly answer: NodeStatus }[] = []
   for (const node of await reachNodes(directories)) {
     found.push({ answer: await statusOf(node), directory: node.directory })
@@ -158,8 +157,11 @@ async function ownNodes(workload: string, directories: readonly string[]): Promi
   await requireNoNamesake(workload, found)
   const chosen = found.find(({ answer }) => answer.workloads.some(({ id, state }) => id === workload && state !== 'ended')) ?? found[0]
   if (chosen === undefined) throw noNode('say where to ask, with --dir or --nodes host:port')
+  const { certificateEndsMs, hasUserKey, pid } = chosen.answer
+  // The node has said so through its private socket, so no other user can bring this about.
+  const isPlaintext = !hasUserKey && certificateEndsMs === undefined
   return {
     nodes: found.map(({ answer }) => writeAddress(answer.address)),
-    security: await notedSecurity(chosen.directory, chosen.answer.pid),
+    security: { ...(isPlaintext && { plaintext: true }), ...(await notedSecurity(chosen.directory, pid)) },
   }
 }

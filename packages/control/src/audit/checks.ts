@@ -16,6 +16,7 @@ interface Policy {
 interface Security {
   readonly links: number
   readonly withoutTls: readonly string[]
+  readonly hasUserKey?: boolean
   readonly hasTrustStore: boolean
   readonly certificate?: { readonly fingerprint: string; readonly endsMs: number }
   readonly warnings: readonly string[]
@@ -52,9 +53,9 @@ export const CHECKS: readonly Check[] = [
     claim: 'Each link of each node has TLS 1.3.',
     controls: [['CC6.6', 'CC6.7'], ['A.5.14', 'A.8.20', 'A.8.24'], ['Art. 32(1)(a)'], ['164.312(e)(1)']],
     check(evidence, note) {
-      for (const { certificate, id, links, withoutTls } of answering(evidence, note)) {
+      for (const { certificate, hasUserKey, id, links, withoutTls } of answering(evidence, note)) {
         if (withoutTls.length > 0) note(`${id} has no TLS to ${withoutTls.join(', ')}`, false)
-        else if (certificate === undefined) note(`${id} takes links without TLS`, false)
+        else if (certificate === undefined && !hasUserKey) note(`${id} takes links without TLS`, false)
         else note(`${id} takes only TLS 1.3, and has ${counted(links, 'link', 'links')}`)
       }
     },

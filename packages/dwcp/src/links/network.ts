@@ -4,6 +4,7 @@ import {
   createTransport,
   DIRECT_CARRIERS,
   type DirectCarrierKind,
+  defaultSecurity,
   type Session,
   type TransportOptions,
 } from '@dwcp/amst/sessions'
@@ -133,6 +134,8 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const relays = security.tls !== undefined && mayRelay !== undefined
   const isMember = (peer: NodeId): boolean => greetings.fleets.get(peer) === fleet
   const allows = (caller: Principal, target: Principal): boolean => isMember(target.nodeId) && mayRelay?.(caller, target) === true
+  // Whoever has the user's key may take any name. So only the links know of it, and all above them go by `security`.
+  const secured = { ...security, ...(await defaultSecurity(options.id, security)) }
   const transport = own(
     await addresses.listenAgain(options.listen, (port) =>
       createTransport({
@@ -144,7 +147,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
           // On a single stream, heartbeats would wait behind a copy, and healthy workloads would fail over.
           return links.expectsCopies(peer) ? 2 : 1
         },
-        // Without TLS, everyone who can connect is trusted.
+        // Without certificates of their own, all who can connect are trusted.
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
         services: {
           [CLIENT_SERVICE]: (session) => serveClient(session),
@@ -159,7 +162,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         limits: { ...TRANSPORT_LIMITS, restMs: REST_MS },
         clock,
         logger,
-        ...security,
+        ...secured,
       }),
     ),
   )
@@ -189,7 +192,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const mayClose = (peer: NodeId): boolean =>
     isMember(peer) && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && canComeBack(peer) && !isNeeded(peer)
   own(watchClocks({ transport, greetings, clock, logger }))
-  const dialling = { nodeId: options.id, streams: 1, ...security }
+  const dialling = { nodeId: options.id, streams: 1, ...secured }
   const isOwn = (address: Address): boolean => isSame(address, bound) || isSame(address, advertised.address)
   return {
     fleet,

@@ -83,7 +83,10 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly carriers?: readonly DirectCarrierKind[]
   /** The path of the flags file (JSON), which is read again when it changes. */
   readonly flags?: string
-  /** The credentials for mutual TLS 1.3. An identity (`openIdentity`) of this node's name also provides each new certificate. */
+  /**
+   * The credentials for mutual TLS 1.3. An identity (`openIdentity`) of this node's name also provides each new certificate.
+   * @defaultValue a key that is made once for each user, so that only this user's nodes and clients get in, on loopback
+   */
   readonly tls?: TlsCredentials | CredentialSource
   /**
    * Decides which peers may connect (`openTrustStore`). Links end when their peer is revoked. @defaultValue everyone whom the
@@ -96,7 +99,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * @defaultValue both are left to the operator
    */
   readonly membership?: string
-  /** Whether to connect without TLS. Both ends must allow it; `true` allows it on loopback only. */
+  /** Whether to connect without TLS, which lets every user of this host in. Both ends must allow it; `true` holds for loopback only. */
   readonly plaintext?: boolean | 'trusted-network'
   /**
    * `'require'` allows only the key exchange X25519MLKEM768 with peers and clients. It needs `tls`, and OpenSSL 3.5 at both ends.

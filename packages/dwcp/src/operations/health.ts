@@ -183,3 +183,6 @@ function workloadProblems({ id, node, status, durable, migration, condition: gue
   if (condition !== 'short of copies') return problem(reason)
   return problem(`it is short of copies: it has ${keepers.length} of ${wanted}${reason === undefined ? '' : ` (${reason})`}`)
 }
+
+/** Whether the node's links have the default protection, which is TLS with its user's key. */
+export const hasUserKey = ({ plaintext, tls }: NodeOptions): boolean => !tls && !plaintext

@@ -5,11 +5,13 @@ import { membersOf } from '../membership/group-members.js'
 import { ROLES } from '../node/operation-types.js'
 import { INSPECT, type Operation, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Count, Described, NoArguments, Text } from './entry/schemas.js'
+import { hasUserKey } from './health.js'
 
 const NAMED_LINKS = 20
 const Security = v.object({
   links: Count,
   withoutTls: v.array(Text),
+  hasUserKey: v.optional(v.boolean()),
   hasTrustStore: v.boolean(),
   certificate: v.optional(v.object({ fingerprint: Text, endsMs: Count })),
   warnings: v.array(Text),
@@ -86,6 +88,7 @@ function securityOf({ context: { clock, options }, node }: OperationContext): v.
   return {
     links: links.length,
     withoutTls: links.flatMap(({ peer, security }) => (security === 'tls1.3' ? [] : [peer])).slice(0, NAMED_LINKS),
+    hasUserKey: hasUserKey(options),
     hasTrustStore: options.trust !== undefined,
     ...withoutUndefined({ certificate: own && { fingerprint: own.fingerprint256, endsMs: Date.parse(own.validTo) } }),
     warnings: credentialWarnings(options, clock.nowMs()).map(({ message }) => message),

@@ -10,7 +10,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, StartedStatus, Status, Text } from './entry/schemas.js'
 import { throttle } from './entry/throttle.js'
-import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
+import { certificateEndOf, HEALTH_FIELDS, hasUserKey, healthOf } from './health.js'
 
 /** How far the forecast of each link looks ahead. */
 const FORECAST_MS = 10_000
@@ -63,6 +63,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       flags: Described('FlagsStatus'),
       disks: v.optional(v.array(Described('DiskStatus'))),
       certificateEndsMs: v.optional(Count),
+      hasUserKey: v.optional(v.boolean()),
       ...HEALTH_FIELDS,
     }),
     async handle(_args, context) {
@@ -80,6 +81,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
         flags: node.flags(),
         disks: context.context.diskWatch.statuses(),
         ...withoutUndefined({ certificateEndsMs: certificateEndOf(context.context.options) }),
+        hasUserKey: hasUserKey(context.context.options),
         group,
         down,
         problems,

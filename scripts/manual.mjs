@@ -1,29 +1,25 @@
 // Types what a page of the manual says, as a new user would. Start it as root on Linux by `unshare --mount --net --pid --fork --kill-child
 // node scripts/manual.mjs docs/start.md`. CONTRIBUTING.md says how a page marks its blocks. manual-machines.mjs makes the machines on which
-// they are typed.
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+// they are typed. `--frozen` behind the page types it as 3.4.0 had it.
 import { createMachines } from './manual-machines.mjs'
-import { root } from './workspace.mjs'
+import { blocksOf, frozenPage, todaysPage } from './manual-pages.mjs'
 
 /** This only ends a block that hangs. One of 20 commands takes a minute while five pages share a slow host. */
 const LONGEST_BLOCK_MS = Number(process.env['DWCP_MANUAL_BLOCK_MS'] ?? 180_000)
-/** Matches the blocks that a reader sees, and those in comments, which only the test uses. */
-const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\n([^]*?)^(?:```|-->)| -->)$/gm
 /** Languages of blocks that are only read. */
 const READ = ['text', 'mermaid']
 
 const page = process.argv[2] ?? ''
 // Pages that are joined by ' + ' are typed one after the other, on the same machines.
-const texts = page.split(' + ').map((name) => readFileSync(join(root, name), 'utf8'))
+const texts = page.split(' + ').map(process.argv[3] === '--frozen' ? frozenPage : todaysPage)
 const machines = createMachines()
 let typed = 0
 let last
-for (const [, language, words = '', text = ''] of texts.join('\n').matchAll(BLOCK)) {
+for (const { language, words, body } of blocksOf(texts.join('\n'))) {
   const options = new Map(words.split(/\s+/).map((word) => word.split('=')))
   const names = options.get('on') ?? 'here'
   const user = options.get('as') ?? 'root'
-  for (const alternatives of names.split(',')) last = await typeAt(alternatives.split('|'), language, text, options, user)
+  for (const alternatives of names.split(',')) last = await typeAt(alternatives.split('|'), language, body, options, user)
 }
 await machines.close(LONGEST_BLOCK_MS)
 if (typed === 0) throw new Error(`${page} has no block that could be typed`)

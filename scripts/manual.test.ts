@@ -2,8 +2,9 @@
 import { execFile, spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { isDeepStrictEqual, promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { blocksOf, frozenNames, frozenPage, todaysPage, UPGRADE_STEPS } from './manual-pages.mjs'
 import { root } from './workspace.mjs'
 
 /** This only ends a page that hangs. The longest one takes minutes while other pages share a slow host with it. */
@@ -17,14 +18,34 @@ const UNTYPED = ['kubernetes.md', 'debian.md', 'postgresql.md', 'libvirt.md', 'i
 /** Each of these goes on with the group that the one before has left, so they are typed in one run. */
 const OPERATIONS = ['docs/guides/set-up.md', 'docs/guides/monitoring.md', 'docs/operations.md', 'docs/guides/recovery.md']
 
-const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (UNTYPED.includes(name) ? [] : `docs/guides/${name}`))
-const pages = ['README.md', 'docs/start.md', OPERATIONS.join(' + '), ...guides.filter((page) => !OPERATIONS.includes(page))]
+const FIRST_PAGES = ['README.md', 'docs/start.md']
+
+function pagesWith(names: readonly string[]): string[] {
+  const guides = names.flatMap((name) => (UNTYPED.includes(name) ? [] : `docs/guides/${name}`))
+  return [...FIRST_PAGES, OPERATIONS.join(' + '), ...guides.filter((page) => !OPERATIONS.includes(page))]
+}
+
+const samplesOf = (text: string): unknown => blocksOf(text).map((block) => block.words.includes('untested') || block)
+const hasChanged = (page: string): boolean => !isDeepStrictEqual(samplesOf(frozenPage(page)), samplesOf(todaysPage(page)))
+
+// A page of 3.4.0 whose samples are still today's is typed only once.
+const frozen = pagesWith(frozenNames('docs/guides')).filter((pages) => pages.split(' + ').some(hasChanged))
+const runs = [
+  ...pagesWith(readdirSync(join(root, 'docs', 'guides'))).map((page) => [page, page, []] as const),
+  ...frozen.map((page) => [`${page} of 3.4.0`, page, ['--frozen']] as const),
+]
+// The run of several pages takes longest, so it begins first.
+runs.sort(([, one], [, other]) => Number(other.includes(' + ')) - Number(one.includes(' + ')))
 const canBeApart = spawnSync('unshare', [...APART, 'ip', 'link', 'set', 'lo', 'up']).status === 0
 
-test.skipIf(!canBeApart).concurrent.each(pages)('%s does what it says', { timeout: LONGEST_PAGE_MS + 10_000 }, async (page) => {
+test.skipIf(!canBeApart).concurrent.each(runs)('%s does what it says', { timeout: LONGEST_PAGE_MS + 10_000 }, async (_, page, flags) => {
   // The shell is the first process of its machine, so it has to reap the processes that the page's commands leave behind.
-  const words = [...APART, 'sh', '-c', '"$0" "$@"; exit $?', process.execPath, join(root, 'scripts', 'manual.mjs'), page]
+  const words = [...APART, 'sh', '-c', '"$0" "$@"; exit $?', process.execPath, join(root, 'scripts', 'manual.mjs'), page, ...flags]
   // unshare ignores SIGTERM while it waits for its child.
   const { stdout } = await promisify(execFile)('unshare', words, { cwd: root, timeout: LONGEST_PAGE_MS, killSignal: 'SIGKILL' })
   expect(stdout).toContain(`${page}: `)
+})
+
+test('the README and Start of 3.4.0 need no step of the upgrade', () => {
+  expect(UPGRADE_STEPS.filter(({ page }) => FIRST_PAGES.includes(page))).toEqual([])
 })

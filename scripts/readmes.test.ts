@@ -1,22 +1,35 @@
-// The first program of each package's README is run as it is printed, in an empty folder, against the built packages.
+// The first program of each package's README is run as it is printed, in an empty folder, against the built packages. So is that of
+// 3.4.0, where it differs.
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { transformSync } from 'esbuild'
 import { expect, onTestFinished, test } from 'vitest'
-import { publishable, root } from './workspace.mjs'
+import { frozenNames, frozenPage, todaysPage } from './manual-pages.mjs'
+import { publishable } from './workspace.mjs'
 
 /** These are a server that does not end, the demo, which has its own tests, and a client of a fleet that runs already. */
 const LEFT_OUT = ['@dwcp/telemetry', '@dwcp/cli', '@dwcp/client']
 
-const blockOf = (path: string, head: string): string | undefined =>
-  new RegExp(`^\`\`\`${head}\\n([^]*?)^\`\`\``, 'm').exec(readFileSync(path, 'utf8'))?.[1]
+const blockOf = (text: string, head: string): string | undefined => new RegExp(`^\`\`\`${head}\\n([^]*?)^\`\`\``, 'm').exec(text)?.[1]
 
-const programs = publishable().flatMap(({ name, directory }) => {
-  const code = blockOf(join(directory, 'README.md'), 'ts')
-  return code === undefined || LEFT_OUT.includes(name) ? [] : [{ name, code }]
-})
+function programsOf(read: (page: string) => string, folders: readonly string[]) {
+  const room = blockOf(read('docs/start.md'), 'ts save=room.ts') ?? ''
+  return folders.flatMap((folder) => {
+    const { name, private: isPrivate } = JSON.parse(read(`packages/${folder}/package.json`))
+    const code = isPrivate || LEFT_OUT.includes(name) ? undefined : blockOf(read(`packages/${folder}/README.md`), 'ts')
+    return code === undefined ? [] : [{ name, code, room }]
+  })
+}
+
+const todays = programsOf(
+  todaysPage,
+  publishable().map(({ folder }) => folder),
+)
+const frozen = programsOf(frozenPage, frozenNames('packages')).filter((one) => !todays.some((other) => isDeepStrictEqual(one, other)))
+const programs = [...todays, ...frozen.map((one) => ({ ...one, name: `${one.name} 3.4.0` }))]
 
 function run(code: string, files: Readonly<Record<string, string>>): { readonly status: number | null; readonly said: string } {
   const cwd = mkdtempSync(join(tmpdir(), 'dwcp-readme-'))
@@ -36,14 +49,14 @@ function run(code: string, files: Readonly<Record<string, string>>): { readonly 
   return { status, said: stdout + stderr }
 }
 
-test.each(programs)('the first program of $name prints something, warns of nothing, and ends', ({ code }) => {
-  const { status, said } = run(code, { 'room.ts': blockOf(join(root, 'docs', 'start.md'), 'ts save=room.ts') ?? '' })
+test.each(programs)('the first program of $name prints something, warns of nothing, and ends', ({ code, room }) => {
+  const { status, said } = run(code, { 'room.ts': room })
   expect(status, said).toBe(0)
   expect(said).toMatch(/\S/)
   expect(said).not.toContain('Warning')
 })
 
 test('the program for HDE in the main README closes its files', () => {
-  const code = blockOf(join(root, 'README.md'), 'mjs save=delta.mjs') ?? 'missing'
+  const code = blockOf(todaysPage('README.md'), 'mjs save=delta.mjs') ?? 'missing'
   expect(run(code, { 'old.img': 'old', 'new.img': 'new' })).toEqual({ status: 0, said: '' })
 })

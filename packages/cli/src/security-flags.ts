@@ -82,7 +82,7 @@ async function readCredentials(flags: SecurityFlags): Promise<Credentials> {
     if (plaintext === undefined) return {}
     if (plaintext === true || plaintext === 'loopback') return { plaintext: true }
     if (plaintext === 'trusted-network') return { plaintext }
-    throw usageError(`--plaintext ${plaintext}: write --plaintext, or --plaintext trusted-network`)
+    throw usageError(`--plaintext ${plaintext}: write --plaintext after the command's arguments, or --plaintext trusted-network`)
   }
   if (plaintext !== undefined) throw usageError('--plaintext and --tls-… exclude each other: give one')
   if (tlsKey === undefined || tlsCert === undefined || tlsCa === undefined) {

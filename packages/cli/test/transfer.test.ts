@@ -136,11 +136,11 @@ test.skipIf(!isRoot && process.env['CI'] !== 'true')(
     for (const one of ['open', 'small', 'large']) writeFileSync(join(from, one), Buffer.alloc(one === 'large' ? 2 * MIB : 5))
     for (const one of ['small', 'large']) chmodSync(join(from, one), 0o600)
     const { at } = await serveAs(NOBODY, from, '--read-only', '--plaintext')
-    const got = await run('get', '--plaintext', `${at}/`, to)
+    const got = await run('get', '--plaintext=loopback', `${at}/`, to)
     expect(got.status).toBe(1)
     for (const one of ['closed', 'small', 'large']) expect(got.stdout).toContain(`failed  ${one}  EACCES\n`)
     expect(readdirSync(to)).toEqual(['open'])
-    expect((await run('get', '--plaintext', `${at}/closed/`, to)).stderr).toContain('"closed/" cannot be read here (EACCES)')
+    expect((await run('get', '--plaintext=loopback', `${at}/closed/`, to)).stderr).toContain('"closed/" cannot be read here (EACCES)')
   },
 )
 
@@ -156,7 +156,7 @@ test.skipIf(!isRoot && process.env['CI'] !== 'true')(
     chownSync(to, NOBODY, NOBODY)
     const { at } = await serveAs(NOBODY, to, '--plaintext')
     for (const words of [[], [], ['--checksum']])
-      expect(await run('send', '--plaintext', ...words, `${from}/`, at)).toMatchObject({ status: 0 })
+      expect(await run('send', '--plaintext=loopback', ...words, `${from}/`, at)).toMatchObject({ status: 0 })
     chmodSync(join(from, 'shadow'), 0o640)
     const changed = await run('send', '--plaintext', '--json', `${from}/`, at)
     expect(lastObject(changed)).toMatchObject({ keptFiles: 2, movedFiles: 0, failed: 0 })

@@ -14,6 +14,7 @@ import { isInlineName, SEED_DEVICE } from './inline-definition.js'
 import type { MachineFiles } from './machine-files.js'
 import { guestMemoryOf } from './memory-padding.js'
 import { CABLE_SOCKET, GUEST_MAC, MTU_BYTES } from './network/addresses.js'
+import { CLOSED_CARD, hasDefaultCard } from './network/default-card.js'
 import { Qmp } from './qmp.js'
 import { reusedBuffers } from './stream/socket-reader.js'
 import { holdArguments } from './switchover-hold.js'
@@ -255,8 +256,8 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
   // The node clears what the guest of a durable machine trims. Other processes are still kept out of the files.
   const shared = definition.durable ? ',share-rw=on' : ''
   const isInline = isInlineName(definition.name)
-  // QEMU's default card would get round the gate of a durable machine.
-  const card = definition.ports !== undefined ? CABLE : definition.durable ? ['-nic', 'none'] : []
+  const otherCard = definition.durable ? ['-nic', 'none'] : hasDefaultCard(definition) ? CLOSED_CARD : []
+  const card = definition.ports === undefined ? otherCard : CABLE
   const drives = (wanted: DriveRole | undefined): string[] =>
     disks.flatMap(({ cache, io, name = '', role }, index) => {
       // Only this host writes the file, so its cache is never stale. QEMU would drop that when an arrived guest starts, within the pause.

@@ -21,6 +21,7 @@ import { MoveSite } from '../move/move-site.js'
 import { Arrival } from '../move/off/arrival.js'
 import { MachineDisks } from '../move/off/machine-disks.js'
 import { OffMachine } from '../move/off/off-machine.js'
+import { closeDefaultCard } from '../network/default-card.js'
 import { removeLinks } from '../primary/linked-disks.js'
 import { QemuProcess } from '../qemu-process.js'
 import { planDurability, prepareDurability, requireReplicatedDrives } from '../replica/durable-start.js'
@@ -173,8 +174,11 @@ async function recover(site: MoveSite): Promise<readonly HostedWorkload[]> {
       else if (SCRATCH.test(name)) {
         await qemu?.end()
         await rm(files.directory, { recursive: true })
-      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu, site))
-      else if (!(await removeLinks(files))) machines.push(...(await unsettledIn(site, files)))
+      } else if (qemu !== undefined) {
+        const record = await files.readRecord()
+        machines.push(new Machine(record, files, qemu, site))
+        await closeDefaultCard(qemu.qmp, record.definition)
+      } else if (!(await removeLinks(files))) machines.push(...(await unsettledIn(site, files)))
     }
   } catch (error) {
     await Promise.all(machines.map((machine) => machine.detach()))

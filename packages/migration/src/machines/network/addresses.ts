@@ -1,5 +1,6 @@
 // The addresses that a guest sees, and the entries of "ports" and "allow". An IPv4 address is a number here.
 import { isIPv4, isIPv6 } from 'node:net'
+import { FORBIDDEN_IPV4 } from '../../permitted-addresses.js'
 
 /** A port of a node that leads to a port of a guest. */
 export interface PublishedPort {
@@ -43,8 +44,7 @@ export const MTU_BYTES = 9000
 export const MACHINES: Range = rangeOf('100.64.0.0', 11)
 export const DOORS: Range = rangeOf('100.96.0.0', 11)
 export const NAMES: Range = rangeOf('198.18.0.0', 15)
-/** The node itself, link-local addresses such as a cloud's metadata service, and what is no host. */
-const FORBIDDEN: readonly Range[] = [rangeOf('0.0.0.0', 8), rangeOf('127.0.0.0', 8), rangeOf('169.254.0.0', 16), rangeOf('224.0.0.0', 3)]
+const FORBIDDEN: readonly Range[] = FORBIDDEN_IPV4.map(([first, bits]) => rangeOf(first, bits))
 const PORT = /^(?:(?:(?:\[([^\]]+)\]|([^:]+)):)?(\d{1,5}):)?(\d{1,5})(?:\/tcp)?$/i
 const ALLOWED = /^(?:([\d.]+)(?:\/(\d\d?))?|(\*|(?:\*\.)?[\w-]+(?:\.[\w-]+)*)):(\*|\d{1,5})$/
 const MAX_PORT = 65535

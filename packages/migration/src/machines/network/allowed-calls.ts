@@ -1,11 +1,10 @@
 import type { LookupAddress } from 'node:dns'
-import { lookup } from 'node:dns/promises'
 import { connect, type LookupFunction, type Socket } from 'node:net'
 import { SerialQueue } from '@dwcp/base'
+import { lookUpPermitted } from '../../permitted-addresses.js'
 import {
   type AllowedHost,
   addressIn,
-  addressOf,
   addressText,
   GATEWAY,
   isForbidden,
@@ -92,8 +91,8 @@ export class AllowedCalls {
   #lookUp(name: string, otherwise: string | undefined, done: Parameters<LookupFunction>[2]): void {
     this.#waitingLookups++
     const answer = async (): Promise<void> => {
-      const found = await lookUpPermitted(name)
-        .catch((error: unknown) => (otherwise === undefined ? Promise.reject(error) : lookUpPermitted(otherwise)))
+      const found = await addressesOf(name)
+        .catch((error: unknown) => (otherwise === undefined ? Promise.reject(error) : addressesOf(otherwise)))
         .catch((cause: unknown) => new Error(`${name} cannot be reached`, { cause }))
       this.#waitingLookups--
       if (Array.isArray(found)) done(null, found)
@@ -125,9 +124,8 @@ function allowsName({ name: pattern }: AllowedHost, name: string): boolean {
   return pattern.startsWith('*') ? name.endsWith(pattern.slice(1)) : name === pattern
 }
 
-/** The addresses are checked after the look-up, since any name may lead to the node's loopback. */
-async function lookUpPermitted(name: string): Promise<LookupAddress[]> {
-  const permitted = (await lookup(name, { family: 4, all: true })).filter(({ address }) => !isForbidden(addressOf(address)))
+async function addressesOf(name: string): Promise<LookupAddress[]> {
+  const { permitted } = await lookUpPermitted(name, 4)
   if (permitted.length === 0) throw new Error(`${name} has no address that a guest may reach`)
   return permitted
 }

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { checkArray, checkString } from '@dwcp/base'
 
 const PATTERN = /^(?:(https?):\/\/)?(\*\.)?(\[[\da-f:.]+\]|[^\s/:@?#*\\,[\]]+)(?::(\d{1,5}))?\/?$/i
@@ -12,6 +13,15 @@ export function allowedHosts(patterns: readonly string[]): (url: URL) => boolean
 /** Writes the same patterns as a machine's `allow` does, which knows only hosts and TCP ports. */
 export const hostsAndPorts = (patterns: readonly string[]): readonly string[] =>
   patterns.map(parse).map(({ below, hostname, port }) => `${below}${hostname}:${port ?? '*'}`)
+
+/** The addresses that patterns name literally, if `isAllowed` takes them in the place of a URL's host. `localhost` names loopback. */
+export function namedAddresses(patterns: readonly string[], url: URL, isAllowed: (url: URL) => boolean): readonly string[] {
+  const hosts = [url.hostname, ...patterns.map((pattern) => parse(pattern).hostname)]
+  const addresses = hosts
+    .filter((hostname) => isAllowed(Object.assign(new URL(url), { hostname })))
+    .flatMap((hostname) => (/(^|\.)localhost$/.test(hostname) ? ['127.0.0.1', '::1'] : hostname.replace(/^\[|\]$/g, '')))
+  return [...new Set(addresses.filter((address) => isIP(address) !== 0))].sort()
+}
 
 function testOf(pattern: string): (url: URL) => boolean {
   const { below, hostname, port, protocol } = parse(pattern)

@@ -148,7 +148,7 @@ export class EffectRunner {
     const context = { workload, idempotencyKey: nameFor(workload, effect.key), signal: abort.signal }
     try {
       signal.throwIfAborted()
-      const rights = { tenant, isAllowed: this.#isAllowed }
+      const rights = { tenant, allowFetch: options.allowFetch ?? [], isAllowed: this.#isAllowed }
       if (effect.kind === 'fetch')
         return await this.#downloads.start(effect, context, (aborted) => fetchFor(effect, { ...context, ...rights, signal: aborted }))
       if (tenant !== undefined && !tenant.effects?.includes(effect.name))

@@ -1,10 +1,12 @@
-import { asError, messageOf } from '@dwcp/base'
-import { DwcpError } from '@dwcp/interface'
+import { asError, messageOf, unlessAborted } from '@dwcp/base'
+import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { TenantRules } from '../../../rulebook.js'
-import { allowedHosts } from './allowed-hosts.js'
+import { allowedHosts, namedAddresses } from './allowed-hosts.js'
+import { checkedDispatcher } from './checked-dispatcher.js'
 import type { FetchEffect, Fetched } from './downloads.js'
 
 interface FetchParts {
+  readonly allowFetch: readonly string[]
   readonly isAllowed: (url: URL) => boolean
   readonly tenant: TenantRules | undefined
   readonly idempotencyKey: string
@@ -21,7 +23,8 @@ const UNPACKED = ['gzip', 'x-gzip', 'deflate', 'br', ...(unpacksZstd(process.ver
 
 /** Carries out the `fetch` of a program. It follows redirects itself, since each must lead to an allowed host. */
 export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<Fetched> {
-  const { isAllowed, idempotencyKey, signal, tenant } = parts
+  const { allowFetch, isAllowed, idempotencyKey, signal, tenant } = parts
+  const isGranted = tenant === undefined ? () => true : allowedHosts(tenant.allowFetch ?? [])
   const headers = new Headers(effect.headers)
   if (!headers.has('idempotency-key')) headers.set('idempotency-key', idempotencyKey)
   // A program often passes on the headers of a request that it got. These two belong to the connection and the body that are made here.
@@ -29,9 +32,11 @@ export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<
   let { method, body } = effect
   let url = new URL(effect.url)
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
-    if (tenant !== undefined && !allowedHosts(tenant.allowFetch ?? [])(url)) throw notAllowed(url, redirects > 0, tenant)
+    if (!isGranted(url)) throw notAllowed(url, redirects > 0, tenant)
     if (!isAllowed(url)) throw notAllowed(url, redirects > 0)
+    const named = namedAddresses(allowFetch, url, (other) => isAllowed(other) && isGranted(other))
     const response = await fetch(url, {
+      ...(await unlessAborted(signal, checkedDispatcher(url, named))),
       method,
       headers,
       body: body.length > 0 ? Buffer.from(body) : null,
@@ -88,4 +93,5 @@ function notAllowed({ host, protocol }: URL, isRedirect: boolean, tenant?: Tenan
   return new DwcpError('ERR_CORE_DENIED', `fetch may not ${isRedirect ? 'follow a redirect to' : 'reach'} ${protocol}//${host}: ${remedy}`)
 }
 
-const failed = ({ host }: URL, cause: unknown): TypeError => new TypeError(`fetch of ${host} failed: ${messageOf(cause)}`)
+const failed = ({ host }: URL, cause: unknown): Error =>
+  isDwcpError(cause, 'ERR_CORE_DENIED') ? cause : new TypeError(`fetch of ${host} failed: ${messageOf(cause)}`)

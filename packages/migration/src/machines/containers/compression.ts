@@ -7,17 +7,17 @@ import { isDwcpError, type WorkloadImage } from '@dwcp/interface'
 import { machineError } from '../errors.js'
 import { badImage } from './archive.js'
 
-/** The programs by the first bytes of their files. pzstd begins with a frame that is to be skipped. */
+/** The programs by the first bytes of their files. pzstd begins with a frame that is to be skipped. The header of lzma may state a size. */
 const MAGIC: Readonly<Record<string, RegExp>> = {
   gzip: /^1f8b/,
   zstd: /^(28b52ffd|5.2a4d18)/,
-  xz: /^(fd377a585a00|5d0000....(ff){5})/,
+  xz: /^(fd377a585a00|5d00.{6}((ff){8}|.{12}0000)00)/,
   bzip2: /^425a683.314159265359/,
   lz4: /^(04224d18|02214c18)/,
   lzop: /^894c5a4f000d0a/,
   lzip: /^4c5a495001/,
 }
-const MAGIC_BYTES = 10
+const MAGIC_BYTES = 14
 
 /** The first bytes say how a file is compressed. Tools often get its media type wrong. */
 export async function compressionOf(file: WorkloadImage): Promise<string | undefined> {

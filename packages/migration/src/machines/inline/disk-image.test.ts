@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, test } from 'vitest'
 import { rangeOf } from '../containers/archive.js'
 import { inspectHost } from '../host.js'
-import { receiveDiskImage } from './disk-image.js'
+import { openDiskImage, receiveDiskImage } from './disk-image.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-image-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -53,6 +53,25 @@ describe.runIf((await inspectHost()).problem === undefined)('a disk image', () =
       expect(readFileSync(filename).equals(input)).toBe(true)
     },
   )
+
+  test('from an lzma file that states its size has its bytes', async ({ skip }) => {
+    const input = randomBytes(8192)
+    const { error, stdout } = spawnSync('xz', ['--format=lzma', '-c'], { input })
+    if (error) skip()
+    stdout.writeBigUInt64LE(BigInt(input.length), 5)
+    expect(readFileSync((await receive(edit(create('sized', 'raw'), () => stdout))).filename).equals(input)).toBe(true)
+  })
+
+  test('of a fixed VHD loses its footer, and the upload keeps it', async () => {
+    const path = create('fixed.vhd', 'vpc', '-o', 'subformat=fixed,force_size=on')
+    const upload = { ...rangeOf(path, 0, statSync(path).size), path }
+    expect(await receiveDiskImage(upload, join(folder, 'linked'))).toMatchObject({ 'virtual-size': 4 << 20 })
+    expect(statSync(path).size).toBe((4 << 20) + 512)
+  })
+
+  test.each(['disk.z02', 'disk.7z.002'])('is refused as the middle part %s of an archive', async (name) => {
+    await expect(openDiskImage(create(name, 'raw'))).rejects.toThrow('a part of a split archive')
+  })
 
   // Few hosts have these programs. Each sample is their output for 512 bytes of 7.
   test.for([

@@ -1,4 +1,4 @@
-import { link, mkdir, open, stat } from 'node:fs/promises'
+import { link, mkdir, open, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkString, isZeros, messageOf, writeAll } from '@dwcp/base'
 import type { WorkloadImage } from '@dwcp/interface'
@@ -9,10 +9,12 @@ import { DiskRoom } from '../disks/disk-room.js'
 import { type Image, ImageSchema } from '../disks/image-files.js'
 import { sizeText } from '../errors.js'
 import { runTool } from '../host.js'
-import { formatOfImage } from './image-format.js'
+import { formatOfImage, sizeOfFixedVhd } from './image-format.js'
 import { requireWhole } from './whole-image.js'
 
 export const MAX_DISK_IMAGE_BYTES: number = 2 * 2 ** 40
+/** A part from the middle of a split archive has no header, so only its name tells it. */
+const PART_OF_ARCHIVE = /\.(zx?\d{2,}|(zip|7z|rar|tar|gz|xz|zst|bz2)\.\d{3,})$/i
 
 /**
  * Opens a disk image for `node.run({ machine, diskImage })`: a file of qcow2, raw, vmdk, vdi, vhd or vhdx, which may be compressed. It is
@@ -29,6 +31,7 @@ export async function openDiskImage(path: string): Promise<WorkloadImage> {
   checkString('path', path)
   const status = await stat(path).catch((error: unknown) => Promise.reject(badImage(`${path} cannot be read (${messageOf(error)})`, error)))
   if (!status.isFile()) throw badImage(`${path} is no file`)
+  if (PART_OF_ARCHIVE.test(path)) throw badImage(`${path} is a part of a split archive: unpack the disk from all its parts`)
   const image = rangeOf(path, 0, status.size)
   // The node decides this again, but only after the upload.
   if ((await compressionOf(image)) === undefined) await formatOfImage(path)
@@ -42,12 +45,16 @@ export async function receiveDiskImage(image: WorkloadImage, folder: string): Pr
   const isLinked =
     image.path !== undefined &&
     (await compressionOf(image)) === undefined &&
+    (await sizeOfFixedVhd(image.path)) === undefined &&
     (await link(image.path, path).then(
       () => true,
       () => false,
     ))
   if (!isLinked) await copy(image, path, new DiskRoom('the image', folder))
   const format = await formatOfImage(path)
+  // QEMU's own driver may take the size of a VHD from its geometry, and would then cut the end of the disk off.
+  const vhdBytes = format === 'raw' ? await sizeOfFixedVhd(path) : undefined
+  if (vhdBytes !== undefined) await truncate(path, vhdBytes)
   const text = await runTool('qemu-img', ['info', '-f', format, '--output=json', path]).catch((error: unknown) => {
     throw badImage(`it is damaged, or no image of ${format}: ${messageOf(error).replaceAll(path, 'the image')}`, error)
   })

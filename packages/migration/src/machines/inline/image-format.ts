@@ -11,7 +11,7 @@ const SECTOR_BYTES = 512
 const QCOW = { version: 4, backingOffset: 8, encryption: 32, incompatible: 72, hasDataFile: 4n } as const
 /** The header of a sparse extent, in VMware's "Virtual Disk Format 5.0". */
 const VMDK = { capacity: 12, descriptorSector: 28, descriptorBytes: 20 * SECTOR_BYTES } as const
-const VHD = { type: 60, dynamic: 3 } as const
+const VHD = { size: 48, type: 60, fixed: 2, dynamic: 3 } as const
 const VDI = { signature: 64, type: 76, lastPlainType: 2 } as const
 const TAR = { checksum: 148, checksumEnd: 156 } as const
 /** The record with which a zip file ends, before its comment. */
@@ -54,6 +54,15 @@ export async function formatOfImage(path: string): Promise<string> {
   if (bytesRead < SECTOR_BYTES) throw badImage(`it has only ${bytesRead} bytes`)
   if (/^\s*<(!doctype|html|\?xml)/i.test(text)) throw badImage('it is a web page or an XML file: see whether its download has failed')
   return 'raw'
+}
+
+/** A fixed VHD is a raw disk and a footer. @returns the size of that disk, or undefined for any other file */
+export async function sizeOfFixedVhd(path: string): Promise<number | undefined> {
+  await using file = await open(path, 'r')
+  const sizeBytes = Math.max(0, (await file.stat()).size - SECTOR_BYTES)
+  const { buffer: footer } = await file.read(Buffer.alloc(SECTOR_BYTES), 0, SECTOR_BYTES, sizeBytes)
+  const isFixed = footer.toString('latin1', 0, 8) === 'conectix' && footer.readUInt32BE(VHD.type) === VHD.fixed
+  return isFixed && footer.readBigUInt64BE(VHD.size) === BigInt(sizeBytes) ? sizeBytes : undefined
 }
 
 /** The oldest format of tar has no magic number, so only the checksum of its header tells it. */

@@ -29,7 +29,7 @@ describe.runIf(['/usr/bin/mtype', '/sbin/fsck.fat', '/sbin/blkid'].every(existsS
 
     expect(String(run('/sbin/blkid', '-p', path))).toMatch(/ LABEL="CIDATA".* TYPE="vfat"/)
     expect(String(run('/sbin/fsck.fat', '-nv', path))).toContain(`${2 * kib} sectors total`)
-    const names = ['meta-data', 'user-data', ...(networkConfig ? ['network-config'] : [])]
+    const names = ['meta-data', 'user-data', ...(networkConfig ? ['network-config'] : []), ...(userBytes ? ['vendor-data'] : [])]
     expect(String(run('mdir', '-b', '-i', path))).toBe(names.map((name) => `::/${name}\n`).join(''))
     expect(JSON.parse(String(read('meta-data')))).toEqual({
       'instance-id': expect.stringMatching(/^[\da-f-]{36}$/),

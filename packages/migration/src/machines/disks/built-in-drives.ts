@@ -10,6 +10,7 @@ import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
 import { addressText, DOMAIN, GUEST_MAC, NAME_SERVER } from '../network/addresses.js'
 import { fatVolume } from './fat-volume.js'
+import { removeFormerKeys } from './former-keys.js'
 
 interface Seed {
   readonly hostname: string
@@ -102,6 +103,8 @@ export function makeSeed({ digest, hostname, networkConfig, userData }: Seed, si
     'meta-data': Buffer.from(JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, 'dwcp-data': digest })),
     'user-data': Buffer.from(userData),
     ...(networkConfig !== undefined && { 'network-config': Buffer.from(networkConfig) }),
+    // A seed without user data says nothing about keys, and must not lock the guest's users out.
+    ...(userData.length > 0 && { 'vendor-data': Buffer.from(removeFormerKeys()) }),
   }
   return fatVolume('CIDATA', files, sizeBytes)
 }

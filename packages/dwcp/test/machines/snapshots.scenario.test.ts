@@ -247,6 +247,21 @@ test('the snapshot on a node that was silent at a deletion does not pass for one
   expect(await call(heir, 'restore', { name: 'old' })).toMatchObject({ notes: [expect.stringContaining('of an earlier machine')] })
 })
 
+test('a tenant learns that its snapshot is damaged, and not where the node keeps it', OPTIONS, async () => {
+  const a = await openSite('a', { definition: { disks: [DISK] } })
+  const workload = 'shop/vm'
+  await a.node.run({ machine: 'vm' }, { id: workload })
+  onTestFinished(async () => void (await a.node.operations.call('end', { workload })))
+  await call(a, 'take', { workload, name: 'one' })
+  const folder = machineDirectory(dirname(folderOf(a)), workload)
+  for (const name of await readdir(folder)) if (name.endsWith('.snapshot')) await writeFile(join(folder, name), 'rot')
+  const listFor = async (caller?: OperationCaller): Promise<string> => JSON.stringify(await call(a, 'list', { workload }, caller))
+  expect(await listFor()).toContain(folder)
+  const told = await listFor({ role: 'deployer', tenant: 'shop' })
+  expect(told).toContain('"problem":')
+  expect(told).not.toContain('.snapshots')
+})
+
 test('a restore that fails or is cancelled leaves the guest running, and a tenant reaches no foreign snapshot', OPTIONS, async () => {
   const a = await openSite('a', { definition: { disks: [DISK] } })
   await runAndWrite(a, 1)

@@ -13,3 +13,9 @@ test('a tenant finds only its own workloads in the details, and not how full the
     details: { workloads: ['shop/db'], reason: 'off' },
   })
 })
+
+test('an error about a machine tells a tenant no path of the node', () => {
+  const damaged = new DwcpError('ERR_MACHINE_SNAPSHOT', 'the snapshot one of shop/db is damaged: /srv/my data/one.snapshot cannot be read')
+  const { message } = failureOf(errorForTenant(damaged, 'shop')).error
+  expect(message).toBe('the snapshot one of shop/db is damaged: (a file of the node) cannot be read')
+})

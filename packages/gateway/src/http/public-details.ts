@@ -12,6 +12,10 @@ const TEXTS = ['reason', 'refused', 'thrown']
 /** Whatever could be a path, or the name of a file with its ending. */
 const LIKE_A_FILE = /[/\\]|\w\.[a-z]/i
 const WITHHELD = 'see the message'
+/** The errors about machines, which name their files for an operator. */
+const OF_MACHINES = /^ERR_(MACHINE_|MIGRATION_|CORE_(SNAPSHOT|DISKS)$)/
+/** A path may have spaces, so this reaches to the last word with a slash. */
+const PATHS = /(?<![\w.:/-])\/(.*\/)?\S*/s
 
 /** Numbers and flags always pass. Text passes only under a key that is known here, since any other may hold a path. */
 export function publicDetails(error: unknown): Readonly<Record<string, unknown>> {
@@ -27,7 +31,7 @@ export function publicDetails(error: unknown): Readonly<Record<string, unknown>>
 const withoutFile = (value: unknown): unknown =>
   LIKE_A_FILE.test(typeof value === 'string' ? value : JSON.stringify(value)) ? WITHHELD : value
 
-/** The error without the workloads of others, and without `refused`, which tells how full each node is. */
+/** The error without the files of machines, without the workloads of others, and without `refused`, which tells how full each node is. */
 export function errorForTenant(error: unknown, tenant: string): unknown {
   if (!isDwcpError(error)) return error
   const { code, message, name, retryable, stack } = error
@@ -38,5 +42,6 @@ export function errorForTenant(error: unknown, tenant: string): unknown {
     if (key === 'workloads') return [[key, Array.isArray(value) ? value.filter(isOwn) : []]]
     return key === 'refused' || ((key === 'workload' || key === 'machine') && !isOwn(value) && !isAsked(value)) ? [] : [[key, value]]
   })
-  return Object.assign(new DwcpError(code, message, { retryable, details: Object.fromEntries(own) }), { name, stack })
+  const told = OF_MACHINES.test(code) ? message.replace(PATHS, '(a file of the node)') : message
+  return Object.assign(new DwcpError(code, told, { retryable, details: Object.fromEntries(own) }), { name, stack })
 }

@@ -1,4 +1,4 @@
-import { messageOf } from '@dwcp/base'
+import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { CopyFinding } from '../../../durable/copy-types.js'
@@ -56,7 +56,8 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       const tenant = context.role && context.tenant
       const survey = (): ReturnType<typeof surveySnapshots> => surveySnapshots(workload, context, isLocal)
       const { snapshots, unanswered } = await (workload === undefined ? survey() : confined(workload, context, survey))
-      return { snapshots: snapshots.filter((one) => tenant === undefined || one.workload.startsWith(`${tenant}/`)).map(listed), unanswered }
+      const own = snapshots.filter((one) => tenant === undefined || one.workload.startsWith(`${tenant}/`)).map(listed)
+      return { snapshots: tenant === undefined ? own : own.map(withoutPaths), unanswered }
     },
   }),
 
@@ -262,8 +263,18 @@ async function findMachine(workload: WorkloadId, context: OperationContext): Pro
   })
 }
 
-const confined = <T>(workload: WorkloadId, { role, tenant }: OperationContext, call: () => Promise<T>): Promise<T> =>
-  callAsTenant(role && tenant, workload, call)
+async function confined<T extends object>(workload: WorkloadId, { role, tenant }: OperationContext, call: () => Promise<T>): Promise<T> {
+  const result = await callAsTenant(role && tenant, workload, call)
+  return (role && tenant) === undefined ? result : withoutPaths(result)
+}
+
+/** These sentences may repeat an error of the node, and a tenant is not to learn its paths. */
+function withoutPaths<T extends object>(result: T): T {
+  const { notes, problem, stays }: { notes?: readonly string[]; problem?: string; stays?: string } = result
+  const told = (text: string): string =>
+    /(?<![\w.:/-])\//.test(text) ? 'a file of the node is concerned, which its operator can see' : text
+  return { ...result, ...withoutUndefined({ notes: notes?.map(told), problem: problem && told(problem), stays: stays && told(stays) }) }
+}
 
 const nameOfTime = (nowMs: number): string => new Date(nowMs).toISOString().slice(0, 19).replaceAll(':', '-')
 

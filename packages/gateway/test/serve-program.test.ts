@@ -72,13 +72,12 @@ test('only fetch and the given feeds are served', async () => {
   expect(await a.program<Room>('room').add(0)).toBe(before)
 })
 
-test('a reader who names an object gets the main one, and the log says so once', async () => {
-  const logged: string[] = []
-  const logger = { ...silentLogger, warn: (_: unknown, text = '') => void logged.push(text) }
-  await using web = await serveProgram(a, 'room', { feeds: ['said'], logger })
-  for (const [query, warnings] of Object.entries({ 'object=': 0, 'object=lobby': 1, 'from=next&object=hall': 1 })) {
-    await open(`${web.url}/feeds/said?${query}`)
-    expect(logged).toEqual(Array.from({ length: warnings }, () => expect.stringContaining('only the main object')))
+test("a reader who names an object is refused, and does not get the main one's events", async () => {
+  await using web = await serveProgram(a, 'room', { feeds: ['said'] })
+  for (const [query, status] of Object.entries({ 'object=': 200, 'object=lobby': 400, 'from=next&object=hall': 400 })) {
+    const response = await fetch(`${web.url}/feeds/said?${query}`)
+    await response.body?.cancel()
+    expect(response.status, query).toBe(status)
   }
 })
 

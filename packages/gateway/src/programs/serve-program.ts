@@ -62,7 +62,6 @@ export async function serveProgram(
     const tenants = rules && new TenantGate({ rules }, parts.clock)
     const { objects: check } = options
     const objects = check === undefined ? undefined : new ObjectRoutes(programs, { workload, check, feedsByPath, logger: parts.logger })
-    let hasWarnedOfObject = false
 
     async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
       const { method = 'GET', url = '' } = request
@@ -72,13 +71,11 @@ export async function serveProgram(
       using _admitted = rules?.tenant(prefix) && (await tenants?.admit(prefix))
       const feed = method === 'GET' ? feedsByPath.get(url.split('?', 1)[0] ?? '') : undefined
       if (feed !== undefined) {
-        if (!hasWarnedOfObject && /[?&]object=[^&]/.test(url)) {
-          hasWarnedOfObject = true
-          parts.logger.warn(
-            { workload, feed },
-            `a reader of ${feed} has asked for ?object=, but /feeds/ serves only the main object's feeds`,
+        if (/[?&]object=[^&]/.test(url))
+          throw gatewayError(
+            'ERR_GATEWAY_REQUEST',
+            '/feeds/ has only the main object, and takes no ?object=: --objects serves the named ones',
           )
-        }
         return await feeds.stream(request, response, { target, feed })
       }
       const body = await readBody(request, MAX_CALL_BYTES)

@@ -24,6 +24,16 @@ test('exec is for those who may upgrade an image', async () => {
   await expect(call('exec.read', { session: 'other/guessed' })).rejects.toThrow('names no node')
 })
 
+test('the audit log hears who has run a command, and none of its words', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-exec-'))
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  await using node = await startNode({ id: 'a', dataDirectory, plaintext: true })
+  const heard: unknown[] = []
+  using _listener = node.operations.onChange(async ({ args }) => void heard.push(args))
+  await expect(node.operations.call('exec', { workload: 'app', user: 'web', command: ['login', 'secret'] })).rejects.toThrow('app')
+  expect(heard).toEqual([{ workload: 'app', user: 'web' }])
+})
+
 test('a machine has 32 commands at most, each of which lasts as long as somebody asks about it', async () => {
   const clock = new ManualClock()
   using sessions = new ExecSessions('a', clock)

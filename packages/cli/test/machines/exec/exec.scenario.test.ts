@@ -84,7 +84,9 @@ test.runIf(canBoot)('commands run in a durable image from any node, through a mo
     exec('app', 'absent'),
     exec('-u', 'nobody', 'app', 'sh'),
     exec('app', 'sh', '-c', 'kill -9 $$'),
-    exec('app', 'sh', '-c', 'sleep 7777 & echo left'),
+    exec('app', 'sh', '-c', 'sleep 7777 >/dev/null 2>&1 & echo left'),
+    exec('app', 'sh', '-c', '(sleep 5; echo late) & echo early'),
+    exec('app', 'sh', '-c', 'sleep 7777 & echo held'),
     exec('-t', 'app', 'sh', '-c', 'stty size; printf "a\\tb\\n"; exit 5'),
     exec('-t', 'app', 'sh'),
     exec('-w', '/absent', 'app', 'sh'),
@@ -95,6 +97,8 @@ test.runIf(canBoot)('commands run in a durable image from any node, through a mo
     { status: 1, stderr: expect.stringContaining('has no user nobody') },
     { status: 137, stderr: '' },
     { status: 0, stdout: 'left\n' },
+    { status: 0, stdout: 'early\nlate\n' },
+    { status: 1, stdout: 'held\n', stderr: expect.stringContaining('its output is still open') },
     { status: 5, stdout: '24 80\r\na\tb\r\n' },
     { status: 0 },
     { status: 126, stderr: 'dwcp: the image has no directory /absent\n' },
@@ -139,8 +143,8 @@ test.runIf(canBoot)('commands run in a durable image from any node, through a mo
   await expect.poll(countVanished, { ...WAIT, interval: 5000 }).toBe('0\n')
 
   const audited = (await a.dwcp('audit', 'list', '--json', '--limit', '1000')).stdout
-  expect(audited).toContain('"user":"web","directory":"/data","command":["sh","-c","cat /dev/stdin')
-  expect(audited).not.toMatch(/it's|exec\.read/)
+  expect(audited).toContain('"user":"web","directory":"/data"')
+  expect(audited).not.toMatch(/it's|dev\/stdin|exec\.read/)
 
   // All processes end with the image's command, also one with another root, and then it is started again.
   expect((await exec('app', 'sh', '-c', ': >/crash; sleep 999')).status).toBe(137)

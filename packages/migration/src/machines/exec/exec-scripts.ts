@@ -67,13 +67,12 @@ echo ready
 }
 
 /**
- * Sends one output of the command. The node ends its direction when the command has ended. From then on only an empty pipe is left to the
- * children that still hold it, which the system call shows in which the relay waits: `read`, `open` or `openat`. The connection is closed
- * only when all is sent, since Linux gives up on a closed one whose reader is slow.
+ * Sends one output, until the command and its children have closed it or the node has gone. The connection is closed only when all is sent,
+ * since Linux gives up on a closed one whose reader is slow.
  */
 export const outputScript = (id: string, name: 'out' | 'err'): string => `exec 3<&0
 dd if=${folderOf(id)}/${name} bs=64k status=none & relay=$!
-{ read -r _; while sleep 1 && read -r call _ </proc/$relay/syscall; do case $call in 0 | 2 | 257) kill $relay;; esac; done; } <&3 &
+{ read -r _; kill $relay; } <&3 &
 wait $relay; pause=20000
 while awk -v inode="$inode" '$10 == inode && $5 !~ /^0+:/ { unsent = 1 } END { exit !unsent }' $tables; do
   usleep $pause; [ $pause -gt 1000000 ] || pause=$((2 * pause))

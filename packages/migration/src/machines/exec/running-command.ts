@@ -32,6 +32,8 @@ const START_MS = 55_000
 const WAIT_MS = 5_000
 /** A read takes no further piece of a stream once it has this much, so its answer fits into one message between nodes. */
 const READ_BYTES = 64 << 10
+/** How long an output may stay open and silent after the command's end. A server that the command has left behind holds it for ever. */
+const LATE_OUTPUT_MS = 15_000
 const MAX_LINE_LENGTH = 8192
 
 /**
@@ -53,6 +55,8 @@ export class RunningCommand {
   #failure: Error | undefined
   #last: CommandOutput | undefined
   #writtenBytes = 0
+  /** When the command ended, or its output was last read, whichever is later. */
+  #heardAtMs = 0
 
   /** @param connect - Opens a connection to the guest's agent. */
   private constructor(machine: string, connect: () => InnerSocket, options: CommandOptions) {
@@ -91,6 +95,8 @@ export class RunningCommand {
     await this.#until(() => from !== next() || hasOutput() || this.#isOver || this.#failure !== undefined, waitMs, signal)
     if (this.#last !== undefined && from === next() - 1) return this.#last
     if (from !== next()) throw machineError('ERR_MACHINE_STATE', `the output of the command goes on from ${next()}, and not from ${from}`)
+    if (hasOutput()) this.#heardAtMs = systemClock.monotonicMs()
+    else this.#limitLateOutput()
     if (this.#failure !== undefined && !hasOutput()) throw this.#failure
     const exitCode = this.#isOver ? this.#exitCode : undefined
     const [stdout, stderr] = this.#outputs
@@ -132,6 +138,13 @@ export class RunningCommand {
     return this.#exitCode !== undefined && this.#outputs.every(({ readableEnded }) => readableEnded)
   }
 
+  #limitLateOutput(): void {
+    if (this.#exitCode === undefined || this.#isOver || systemClock.monotonicMs() - this.#heardAtMs < LATE_OUTPUT_MS) return
+    const what = `the command has ended with status ${this.#exitCode}, but its output is still open after ${LATE_OUTPUT_MS / 1000} s of silence`
+    const advice = 'Let the command "wait" for its children, or start one that is to stay with ">/dev/null 2>&1"'
+    this.#fail(machineError('ERR_MACHINE_STATE', `${what}, so more may have followed. ${advice}`))
+  }
+
   #hear(line: string, { terminal }: CommandOptions): void {
     const [, word, rest = ''] = /^(\w+) ?(.*)/s.exec(line) ?? []
     const refuse = (why: string): void => this.#fail(machineError('ERR_MACHINE_STATE', `${this.#machine} cannot run the command: ${why}`))
@@ -141,7 +154,7 @@ export class RunningCommand {
     else if (word === 'exit' && this.#stage !== 'started') refuse("the image's own command has just ended")
     else if (word === 'exit' && /^\d{1,3}$/.test(rest)) {
       this.#exitCode = Number(rest)
-      for (const socket of this.#sockets) if (this.#outputs.includes(socket)) socket.end()
+      this.#heardAtMs = systemClock.monotonicMs()
     }
     this.#changes.emit('change')
   }

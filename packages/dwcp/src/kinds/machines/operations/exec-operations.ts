@@ -40,7 +40,8 @@ const Orders = v.record(
 const START: Operation = operation({
   summary: `Starts a command in the machine of an image, with a terminal if that has a size. The other operations of \`exec\` take its \`session\`, on any node. The command is hung up on when none of them was called for ${LEASE_MS / 1000} s.`,
   ...DEPLOY,
-  audited: ['workload', 'user', 'directory', 'command'],
+  // Every viewer reads the audit log, and any word of a command may be a secret.
+  audited: ['workload', 'user', 'directory'],
   args: Exec,
   result: v.object({ session: Text }),
   forwarding: { feature: 'exec', request: async (args) => ({ ...withoutUndefined(args), workload: args.workload, kind: 'order.exec' }) },
@@ -51,7 +52,6 @@ const START: Operation = operation({
     const start = table.find(workload)?.orders?.['exec']
     if (start === undefined)
       throw new DwcpError('ERR_CORE_UNSUPPORTED', `"exec" is for machines of images that are on, and ${workload} is none`, options)
-    // A node without a group has no audit log.
     context.logger.info({ workload, program: command[0]?.slice(0, 200) }, 'starting a command in a machine')
     return { session: await programs.execs.open(workload, async () => v.parse(Orders, await start(args, signal))) }
   },

@@ -36,7 +36,7 @@ const stop = new AbortController()
 const nodes = []
 for (const id of ['a', 'b']) {
   const peers = Object.fromEntries(nodes.map((node) => [node.id, node.address]))
-  nodes.push(await startNode({ id, peers, group: { members: ['a', 'b'] }, dataDirectory: join(directory, id), plaintext: true }))
+  nodes.push(await startNode({ id, peers, group: { members: ['a', 'b'] }, dataDirectory: join(directory, id) }))
 }
 const loops = nodes.map(async (node) => {
   while (!stop.signal.aborted) await orchestrate(node, stop.signal).catch(() => sleep(100))

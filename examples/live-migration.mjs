@@ -7,10 +7,10 @@ import { connectClient, formatAddress, startNode } from '@dwcp/core'
 import { kv, loadWorkload } from '@dwcp/core/samples'
 
 const directory = await mkdtemp(join(tmpdir(), 'dwcp-example-'))
-const a = await startNode({ id: 'a', dataDirectory: join(directory, 'a'), plaintext: true })
-const b = await startNode({ id: 'b', dataDirectory: join(directory, 'b'), plaintext: true })
+const a = await startNode({ id: 'a', dataDirectory: join(directory, 'a') })
+const b = await startNode({ id: 'b', dataDirectory: join(directory, 'b') })
 await a.run(await loadWorkload('kv'), { id: 'store' })
-const client = await connectClient({ nodes: [formatAddress(a.address), formatAddress(b.address)], plaintext: true })
+const client = await connectClient({ nodes: [formatAddress(a.address), formatAddress(b.address)] })
 await client.request('store', kv.put('greeting', new TextEncoder().encode('hello')))
 const report = await a.migrate('store', b.address)
 const { payload, node } = await client.request('store', kv.get('greeting'))

@@ -7,7 +7,7 @@ import { formatAddress, startNode } from '@dwcp/core'
 
 const directory = await mkdtemp(join(tmpdir(), 'dwcp-example-'))
 const group = { members: ['a', 'b', 'c'] }
-const start = (id, peers) => startNode({ id, peers, group, dataDirectory: join(directory, id), plaintext: true })
+const start = (id, peers) => startNode({ id, peers, group, dataDirectory: join(directory, id) })
 
 // Each is told where those before it listen.
 const a = await start('a', {})

@@ -12,7 +12,7 @@ const { values: flags } = parseArgs({
 const { MODEL_URL = (await startMockModel()).url, MODEL = 'mock' } = process.env
 const env = { MODEL_URL, MODEL }
 
-const node = await startNode({ id: 'a', dataDirectory: flags.dir, plaintext: true, control: true, allowFetch: [new URL(MODEL_URL).origin] })
+const node = await startNode({ id: 'a', dataDirectory: flags.dir, control: true, allowFetch: [new URL(MODEL_URL).origin] })
 const module = await buildProgram(new URL('agent.ts', import.meta.url), { onWarning: () => {} })
 await node.run(module, { id: 'agent', durable: true, env }).catch((error) => {
   if (error.code !== 'ERR_CORE_OTHER_PROGRAM') throw error

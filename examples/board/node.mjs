@@ -7,7 +7,7 @@ import { buildProgram } from '@dwcp/core/program'
 const [directory, port] = process.argv.slice(2)
 process.on('disconnect', () => process.exit())
 
-const node = await startNode({ id: 'a', dataDirectory: join(directory, 'node'), listen: { port: Number(port) }, plaintext: true })
+const node = await startNode({ id: 'a', dataDirectory: join(directory, 'node'), listen: { port: Number(port) } })
 const module = await buildProgram(new URL('board.ts', import.meta.url))
 await node.run(module, { id: 'board', durable: true, env: { TITLE: 'A board that outlives its node' } }).catch((error) => {
   if (error.code !== 'ERR_CORE_OTHER_PROGRAM') throw error

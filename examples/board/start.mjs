@@ -24,7 +24,7 @@ function superviseNode() {
 }
 
 await once(superviseNode(), 'message')
-const client = await connectClient({ nodes: [`127.0.0.1:${flags['node-port']}`], plaintext: true })
+const client = await connectClient({ nodes: [`127.0.0.1:${flags['node-port']}`] })
 const listen = { port: Number(flags.port) }
 const { url } = await serveProgram(client, 'board', { listen, sockets: { method: 'join' }, objects: 'admit' })
 process.stdin.on('data', () => node.kill('SIGKILL'))

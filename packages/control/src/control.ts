@@ -270,7 +270,7 @@ export class Control extends ControlClient implements AsyncDisposable {
  * ```ts
  * import { startControl } from '@dwcp/control'
  * import { startNode } from '@dwcp/core'
- * await using node = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-control', plaintext: true, group: { members: ['a'] } })
+ * await using node = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-control', group: { members: ['a'] } })
  * await using control = startControl(node)
  * await control.apply([{ kind: 'workload', name: 'cart', program: 'kv' }], { wait: true })
  * ```

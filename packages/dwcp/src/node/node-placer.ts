@@ -26,7 +26,7 @@ const FORECAST_MS = 10_000
  * ```ts
  * import { createNodePlacer } from '@dwcp/core/placement'
  * import { startNode } from '@dwcp/core'
- * await using node = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-placing', plaintext: true })
+ * await using node = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-placing' })
  * const placer = createNodePlacer(node)
  * const fleet = placer.fleet()
  * const room = { cpuMilli: 4000, memoryBytes: 8e9 }

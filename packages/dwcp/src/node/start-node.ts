@@ -61,8 +61,8 @@ import { Survivors } from './survivors.js'
  * @example
  * ```ts
  * import { startNode } from '@dwcp/core'
- * await using a = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-a', plaintext: true })
- * await using b = await startNode({ id: 'b', dataDirectory: '/tmp/dwcp-b', plaintext: true })
+ * await using a = await startNode({ id: 'a', dataDirectory: '/tmp/dwcp-a' })
+ * await using b = await startNode({ id: 'b', dataDirectory: '/tmp/dwcp-b' })
  * await a.run(await loadWorkload('hash-chain'), { id: 'chain' })
  * const report = await a.migrate('chain', b.address)
  * console.log(`paused for ${report.pausedMs.toFixed(1)} ms`)

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { createProgram } from '../src/program.ts'
 import released from './released/commands.json' with { type: 'json' }
 
-/** Lists each command with its options and arguments. released/commands.json is the list at commit 4089dbed, which has all of the earlier releases. */
+/** Lists each command with its options and arguments. released/commands.json is the list at commit b400e2ce, which has all of the earlier releases. */
 function commandsOf(command: Command, path = command.name()): readonly (readonly [string, readonly string[]])[] {
   const options = command.options.flatMap(({ long, short }) => [long, short].filter((one) => one !== undefined && one !== null))
   const parameters = command.registeredArguments.map((one) => (one.required ? `<${one.name()}>` : `[${one.name()}]`))

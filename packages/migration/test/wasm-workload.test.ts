@@ -1,6 +1,10 @@
-import { isDwcpError, type StateChunk } from '@dwcp/interface'
+import { existsSync } from 'node:fs'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isDwcpError, silentLogger, type StateChunk } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import {
   createWasmDriver,
   HashChainVerifier,
@@ -12,6 +16,9 @@ import {
   simulation,
   type WasmWorkload,
 } from '../src/index.ts'
+import { workerFile } from '../src/programs/driver/bundled-programs.ts'
+import { WorkerThread } from '../src/programs/driver/worker-thread.ts'
+import { wasmLimits } from '../src/programs/worker/worker-limits.ts'
 import { assemble, i32Const, importedFunction } from './assembler.ts'
 import { controlOf, exportAll, grantFor, kept, move, streamOf } from './carry.ts'
 
@@ -491,6 +498,22 @@ describe('the end', () => {
     expect(await codeOf(chunks.next())).toBe('ERR_WORKLOAD_UNRESPONSIVE')
     await workload.close()
     expect(await workload.finished).toEqual({ kind: 'closed' })
+  })
+
+  test('a thread is not terminated while it evaluates its modules, which can abort the process', async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'dwcp-starting-'))
+    onTestFinished(() => rm(folder, { recursive: true }))
+    const slow = join(folder, 'slow.mjs')
+    const evaluated = join(folder, 'evaluated')
+    const lines = [
+      `import '${workerFile()}'`,
+      "import { writeFileSync } from 'node:fs'",
+      'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)',
+      `writeFileSync(${JSON.stringify(evaluated)}, '')`,
+    ]
+    await writeFile(slow, lines.join('\n'))
+    await new WorkerThread({ limits: wasmLimits({}), logger: silentLogger, workerFile: slow }, 'early').terminate({ kind: 'closed' })
+    await expect.poll(() => existsSync(evaluated), { timeout: 10_000 }).toBe(true)
   })
 
   test('a worker that cannot be had is an error, and leaves nothing behind', async () => {

@@ -84,6 +84,8 @@ export class WorkerThread {
   readonly #workload: string
   /** Resolves when the thread has ended, or is free for another workload. */
   readonly #gone = new Deferred<true>()
+  /** Resolves when the thread has loaded its modules. To terminate it before can abort the whole process. */
+  readonly #started = new Deferred()
   /** Resolves when the thread has answered {@link CLEAR}, or has ended. */
   #clearing: Deferred<true> | undefined
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
@@ -113,6 +115,7 @@ export class WorkerThread {
     // The worker is built code and needs none of the flags with which a process runs from source.
     const worker = spare ?? new Worker(file, { name: 'dwcp program', execArgv: [], resourceLimits })
     this.#worker = worker
+    if (spare !== undefined) this.#started.resolve()
     this.ended = new Promise((resolve) => (this.#end = resolve))
     worker.on('message', this.#onMessage).on('error', this.#onError).on('exit', this.#onExit)
     worker.postMessage(this.#mailbox.buffer, [])
@@ -197,7 +200,7 @@ export class WorkerThread {
     if (end.kind !== 'closed' || this.#isOnlyFilled) this.#reusableAs = undefined
     if (this.#reusableAs !== undefined) await this.#clear()
     if (this.#isOnlyFilled && this.#calls.size === 0 && this.#dead === undefined) await delay(FILLED.settleMs)
-    void this.#worker?.terminate()
+    void this.#started.promise.then(() => this.#worker?.terminate())
     if (this.isFrozen || (await unlessLate(systemClock, EXIT_MS, this.#gone.promise))) return
     this.isFrozen = true
     this.#worker?.unref()
@@ -296,6 +299,8 @@ export class WorkerThread {
         return
       case 'log':
         return this.#log(message.lines)
+      case 'started':
+        return this.#started.resolve()
       case 'finished':
         return this.#end({ kind: 'finished' })
       case 'cleared':

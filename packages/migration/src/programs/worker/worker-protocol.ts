@@ -109,6 +109,8 @@ export type WorkerMessage =
   /** The program holds the requests of these calls, perhaps for long. */
   | { readonly kind: 'held'; readonly ids: readonly number[] }
   | { readonly kind: 'log'; readonly lines: readonly ProgramLine[] }
+  /** The first message. The thread has loaded its modules, and may be terminated from now on. */
+  | { readonly kind: 'started' }
   | { readonly kind: 'finished' }
   /** Answers {@link CLEAR}. Nothing of this program follows. */
   | { readonly kind: 'cleared'; readonly isReusable: boolean }

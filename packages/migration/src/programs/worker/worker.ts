@@ -51,6 +51,7 @@ function serve(port: MessagePort, mailbox: SharedMailbox, hash: Hash): (message:
     // The port may belong to another workload by now.
     if (!isCleared) port.postMessage(message, transfer)
   }
+  send({ kind: 'started' })
   const postAnswers = (): void => {
     if (answers !== undefined && answers.length > 0) send(answers.finish())
     answers = undefined
@@ -131,4 +132,5 @@ function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] 
   return bytes instanceof Uint8Array && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []
 }
 
-if (parentPort !== null) listen(parentPort, await loadHash())
+// V8 ends the whole process if a thread is terminated inside a top-level `await`, as each is when its process exits.
+void loadHash().then((hash) => parentPort && listen(parentPort, hash))

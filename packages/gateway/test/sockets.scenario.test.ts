@@ -3,6 +3,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { request } from 'node:http'
+import { connect as connectTcp } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -328,6 +329,16 @@ test('blames no call and ends no socket while a program that keeps failing pause
   await vi.waitFor(() => expect(refused).toBeGreaterThan(5), WAIT)
   await pair.a.revive('failing')
   expect(await said).toBe(2)
+})
+
+test.for(['websocket', 'h2c'])('ends only the connection that asks for %s behind a request that is still open', async (protocol) => {
+  const { url } = await serve()
+  const { host, hostname, port } = new URL(url)
+  const socket = connectTcp(Number(port), hostname).on('error', () => undefined)
+  const head = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n`
+  socket.resume().write(`${head('/')}\r\n${head('/sockets')}connection: upgrade\r\nupgrade: ${protocol}\r\n\r\n`)
+  await vi.waitFor(() => expect(socket.closed).toBe(true), 3000)
+  expect((await fetch(url)).status).toBe(200)
 })
 
 test('answers other requests as before, and serves a client of less than 10 KB', async () => {

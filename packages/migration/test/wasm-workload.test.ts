@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isDwcpError, silentLogger, type StateChunk } from '@dwcp/interface'
+import { isDwcpError, type StateChunk, silentLogger } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import {
@@ -506,7 +506,7 @@ describe('the end', () => {
     const slow = join(folder, 'slow.mjs')
     const evaluated = join(folder, 'evaluated')
     const lines = [
-      `import '${workerFile()}'`,
+      `import '${workerFile().href}'`,
       "import { writeFileSync } from 'node:fs'",
       'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100)',
       `writeFileSync(${JSON.stringify(evaluated)}, '')`,

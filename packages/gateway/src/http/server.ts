@@ -162,7 +162,11 @@ function takeUpgrades(server: Server, upgrades: Upgrades, hosts: readonly string
       stream.destroySoon()
     }
   }
+  const lastResponses = new WeakMap<object, ServerResponse>()
+  server.on('request', ({ socket }, response) => lastResponses.set(socket, response))
   server.on('upgrade', (request, stream, head) => {
+    // The socket of a pipelined request still belongs to an earlier response, and to answer on it would throw.
+    if (lastResponses.get(stream)?.closed === false) return void stream.destroy()
     if (stream instanceof Socket && isTaken(request, upgrades)) return void take(request, stream, head)
     // A Node without `shouldUpgradeCallback` brings the others here too, such as one for h2c. It reads them again without that header.
     const { method, url, httpVersion, rawHeaders } = request

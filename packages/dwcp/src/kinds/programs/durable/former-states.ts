@@ -197,7 +197,8 @@ export class FormerStates implements Disposable {
   async #send(path: string, owner: NodeId, signal: AbortSignal): Promise<void> {
     if (this.#sending.has(path) || !this.#parts.peers.supports(owner, 'revert')) return
     this.#sending.add(path)
-    const stream = createReadStream(path)
+    // The file may be deleted before the transport reads it. Its reader gets that error then, and the process does not.
+    const stream = createReadStream(path).on('error', () => undefined)
     try {
       await sendStream(this.#parts, { to: owner, channel: CHANNEL, signal }, { stream })
       await this.#remove(path)

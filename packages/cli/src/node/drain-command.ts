@@ -7,6 +7,7 @@ import { cliError } from '../errors.js'
 import { quorumOf } from '../group/group-text.js'
 import { type MemberStatus, statusIn } from '../group/members.js'
 import { listenForInterruption } from '../interruption.js'
+import { warnOfLostCopies } from '../machines/copies-warning.js'
 import { warnOfSnapshots } from '../machines/snapshot-warning.js'
 import { throttleLines } from '../migration-text.js'
 import { stamped } from '../node-log.js'
@@ -44,7 +45,7 @@ export function addDrainCommand(program: Command): void {
         await caller.call('undrain', {}, { signal })
         return output.tell('the node takes workloads and copies again', stamped('info', { event: 'undrained' }))
       }
-      const { stayed, copies, degraded } = await showDrain(output, async (onProgress) => {
+      const { moved, stayed, copies, degraded } = await showDrain(output, async (onProgress) => {
         const onEvent = (event: object): void => {
           if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)
         }
@@ -52,6 +53,7 @@ export function addDrainCommand(program: Command): void {
         return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
       })
       await warnOfSnapshots(node)
+      await warnOfLostCopies(node, moved)
       const left = [...stayed.map(({ workload }) => workload), ...copies]
       if (left.length > 0) throw cliError('ERR_CLI_NOT_DRAINED', `the node is still needed for ${left.join(', ')}`)
       if (degraded !== undefined)
@@ -124,7 +126,10 @@ export async function showDrain(
     output.line(outcome === 'shut down' ? `${green('✓')} ${workload} has shut down` : `${workload} ${yellow(NOT_SHUT_DOWN[outcome])}`)
     output.record(stamped(outcome === 'shut down' ? 'info' : 'warn', { event: 'shutdown', workload, outcome }))
   }
-  for (const workload of report.copies) output.line(`the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it`)
+  for (const workload of report.copies)
+    output.line(
+      `the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it, or "dwcp copies" finds the others in doubt`,
+    )
   for (const workload of report.degraded ?? []) {
     output.line(`${workload} is ${yellow('short of copies')}: no other member has replaced the one on this disk yet`)
     output.record(stamped('warn', { event: 'degraded', workload }))

@@ -9,6 +9,7 @@ import { isFleetView, reachFleet } from '../control/reach-fleet.js'
 import { callMigrate, findOrderTaker, statusOf } from '../control/running-node.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
+import { warnOfLostCopies } from '../machines/copies-warning.js'
 import { migrationLines, reusedLines, roundLines, throttleLines } from '../migration-text.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
@@ -105,7 +106,9 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     const member = taker.view?.nodes.find(({ address }) => `${address?.host}:${address?.port}` === flags.to.replace(/[[\]]/g, ''))
     const answer = await caller.call('fleet-migrate', { ...args, to: member?.id ?? flags.to }, { signal })
     display.end()
-    printRemote(answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs'), output)
+    const report = answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs')
+    printRemote(report, output)
+    await warnOfLostCopies({ caller }, [report])
   }
   try {
     display.begin(`${workload} → ${flags.to}`)
@@ -127,6 +130,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     // Nothing was paused of a machine that is off.
     output.lines(report.isOff ? migrationLines(report).slice(0, -1) : [...roundLines(report), ...migrationLines(report)], '  ')
     output.record({ event: 'migrated', ...report })
+    await warnOfLostCopies({ caller }, [report])
   } catch (error) {
     if (owner === undefined && isDwcpError(error) && error.code.startsWith('ERR_AMST_')) {
       // The transport's words do not say what has become of the workload.

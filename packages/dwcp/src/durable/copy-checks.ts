@@ -1,9 +1,17 @@
-import { LinkedAbort, messageOf, SerialQueue, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type CopyCheck, type CopyVerdict, DwcpError, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
+import { LinkedAbort, messageOf, SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import {
+  type CopyCheck,
+  type CopyVerdict,
+  DwcpError,
+  isDwcpError,
+  type NodeId,
+  type StoredWorkload,
+  type WorkloadId,
+} from '@dwcp/interface'
 import type { Keepers } from '@dwcp/migration/durable'
 import { VERIFY_BYTES_PER_SECOND } from '../limits.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
-import type { CopyFinding, CopyStatus } from './copy-types.js'
+import { type CopyFinding, type CopyStatus, NO_CHECKS } from './copy-types.js'
 import type { DurableParts } from './durable-parts.js'
 import type { LoadedWorkloads } from './loaded-workloads.js'
 import type { ReplicaStores } from './replica-stores.js'
@@ -36,6 +44,8 @@ const LOOK_REST_MS = 1
 const STALL_MS = { files: 10_000, bytes: 60_000 } as const
 /** How often, and how many times, an ordered check looks whether the copy of a workload that has ended is still being put away. */
 const RETIRING = { lookMs: 50, looks: 100 } as const
+/** The comparison after a move waits until the first answers are out, and is repeated if a replica has yet to catch up. */
+const AFTER_MOVE = { pauseMs: 1_500, tries: 5 } as const
 
 const leftInWords = (id: WorkloadId): string =>
   `${id} was lost, and this copy is left: "dwcp revive ${id}" resumes from it, and "dwcp end ${id}" gives it up`
@@ -61,6 +71,8 @@ export class CopyChecks {
   #background: LinkedAbort | undefined
   /** The copy that the background has read last. A round that an order has ended goes on behind it. */
   #lastRead = ''
+  /** The orders that wait together are one round, so that thousands of them read a shared file only once. */
+  #waitingRound: object | undefined
 
   constructor(parts: DurableParts, life: LifeCycle) {
     this.#parts = parts
@@ -77,10 +89,36 @@ export class CopyChecks {
   async verify(only: WorkloadId | undefined, signal: AbortSignal): Promise<readonly CopyFinding[]> {
     using ending = new LinkedAbort(signal, this.#life.closing)
     this.#background?.abort()
-    return await unlessAborted(
-      ending.signal,
-      this.#reads.run(() => this.#round(this.#names(only), 'bytes', ending.signal)),
-    )
+    const round = (this.#waitingRound ??= {})
+    const read = (): Promise<readonly CopyFinding[]> => {
+      if (this.#waitingRound === round) this.#waitingRound = undefined
+      return this.#round(this.#names(only), 'bytes', ending.signal, { round })
+    }
+    return await unlessAborted(ending.signal, this.#reads.run(read))
+  }
+
+  /** Verifies the copy of a workload that this node owns, and then those on other `nodes`. @returns what is wrong with any */
+  async compare(id: WorkloadId, nodes: readonly NodeId[], signal: AbortSignal): Promise<readonly CopyFinding[]> {
+    const own = await this.verify(id, signal)
+    if (own.length > 0) return own.filter(({ reason }) => reason !== NO_CHECKS)
+    // An owner without the right to ask has only its own copy to go by. Its replicas check theirs in the background.
+    const unlessDenied = (error: unknown): readonly CopyFinding[] | Promise<never> =>
+      isDwcpError(error, 'ERR_CORE_DENIED') ? [] : Promise.reject(error)
+    return (await Promise.all(nodes.map((node) => this.#parts.peers.verifyOn(node, id, signal).catch(unlessDenied)))).flat()
+  }
+
+  /** A workload that has just arrived may run on a copy that has rotted, or have left only such ones behind. */
+  async compareAfterMove(id: WorkloadId): Promise<void> {
+    const { closing, loaded } = this.#life
+    const workload = loaded.get(id)
+    for (let tries = 0; tries < AFTER_MOVE.tries; tries++) {
+      await sleepUntilAborted(this.#parts.clock, AFTER_MOVE.pauseMs, closing)
+      const [, ...replicas] = this.#life.keepers?.status(id)?.keepers ?? []
+      if (closing.aborted || loaded.get(id) !== workload || replicas.length === 0) return
+      // The checks log and mend what they find, and the background does what is not done here.
+      const found = await this.compare(id, replicas, closing).catch(() => undefined)
+      if (found?.every(({ outcome }) => outcome !== 'not verified')) return
+    }
   }
 
   /** Describes the copies on this node, sorted by name. It reads no disk. */
@@ -165,20 +203,19 @@ export class CopyChecks {
     await this.#reads.run(() => {
       const names = this.#due('bytes')
       const next = names.findLastIndex((id) => id <= this.#lastRead) + 1
-      return this.#round([...names.slice(next), ...names.slice(0, next)], 'bytes', ending.signal, bytesPerSecond)
+      return this.#round([...names.slice(next), ...names.slice(0, next)], 'bytes', ending.signal, { bytesPerSecond })
     })
   }
 
-  /** @param bytesPerSecond - Without it, a round that reads bytes was ordered. */
+  /** Without `bytesPerSecond`, a round that reads bytes was ordered. */
   async #round(
     names: readonly WorkloadId[],
     depth: CopyCheck['depth'],
     signal: AbortSignal,
-    bytesPerSecond?: number,
+    { bytesPerSecond, round = {} }: { readonly bytesPerSecond?: number; readonly round?: object } = {},
   ): Promise<readonly CopyFinding[]> {
     const { clock, logger, peers, self } = this.#parts
     const isOrdered = depth === 'bytes' && bytesPerSecond === undefined
-    const round = {}
     const findings: CopyFinding[] = []
     for (const id of this.#known.keys()) if (depth === 'bytes' && this.#life.stores.get(id) === undefined) this.#known.delete(id)
     for (const id of this.#atRest.keys()) if (!this.#parts.disks()?.isResting(id)) this.#atRest.delete(id)
@@ -245,7 +282,7 @@ export class CopyChecks {
       return damage === undefined ? [] : [finding('bad', damage)]
     }
     const store = stores.of(stores.kindOf(id) ?? '')
-    if (store.verify === undefined) return [finding('not verified', 'its driver cannot check copies')]
+    if (store.verify === undefined) return [finding('not verified', NO_CHECKS)]
     const workload = loaded.get(id)
     const isUnsettled = (): boolean => this.#life.busy(id) !== undefined || loaded.get(id) !== workload
     const unsettled = [finding('not verified', 'the workload is being started, moved or changed')]
@@ -268,7 +305,7 @@ export class CopyChecks {
     if (difference !== undefined) return [...bad, finding('differs', difference)]
     const isReplicated = workload !== undefined && (loaded.replicasOf(id) ?? 0) > 0
     const isUnread = check.isOrdered && isReplicated && bad.length === 0 && verdict.verifiedMs === undefined
-    return isUnread ? [finding('not verified', 'no replica could be compared with it')] : bad
+    return isUnread ? [finding('not verified', 'a replica could not be compared with it')] : bad
   }
 
   /** @returns false if the copy stays as it is, since nothing better is known */

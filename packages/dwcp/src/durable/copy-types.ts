@@ -54,3 +54,9 @@ export interface CopiesReport {
   /** Only `copies.verify` has it. A bad copy may have been replaced already. */
   readonly findings?: readonly CopyFinding[]
 }
+
+/** The reason of a finding about a kind of workload whose copies nothing can read. */
+export const NO_CHECKS = 'its driver cannot check copies'
+
+export const findingInWords = ({ node, outcome, reason, workload }: CopyFinding): string =>
+  `the copy of ${workload} on ${node} ${outcome === 'differs' ? outcome : `is ${outcome}`}: ${reason}`

@@ -21,6 +21,7 @@ import type { Kinds } from '../kinds/kinds.js'
 import type { NodeQueue } from '../node-queue.js'
 import type { Rulebook } from '../rulebook.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
+import type { CopyFinding } from './copy-types.js'
 import type { GroupNames } from './stored-cluster.js'
 
 /** The disks on this node of durable workloads that are off. No store of copies has them. */
@@ -68,6 +69,8 @@ export interface DurableParts {
     isUntrusted(node: NodeId): boolean
     /** Whether another node has published that it has the workload, and that this sleeps. */
     isAsleep(workload: WorkloadId): boolean
+    /** Has another node read its copy of a workload. */
+    verifyOn(node: NodeId, workload: WorkloadId, signal: AbortSignal): Promise<readonly CopyFinding[]>
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void
   }

@@ -2,6 +2,8 @@ import { DwcpError, type NodeId, SPOT_LABEL } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
 import { siteOf } from '../fleet/node-filter.js'
 import { membersOf } from '../membership/group-members.js'
+import type { CopyChecks } from './copy-checks.js'
+import { findingInWords } from './copy-types.js'
 import type { DurableParts } from './durable-parts.js'
 import type { LoadedWorkloads } from './loaded-workloads.js'
 import { isOldCopy } from './workload-marks.js'
@@ -10,7 +12,7 @@ import { isOldCopy } from './workload-marks.js'
 export function keeperOptions(
   { candidates, clock, logger, onChange, peers, probeDisks, queue, room, rules, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
-  loaded: LoadedWorkloads,
+  { checks, loaded }: { readonly checks: CopyChecks; readonly loaded: LoadedWorkloads },
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
   const { failures } = loaded
   const siteOfPeer = (node: NodeId): string => siteOf({ labels: peers.labelsOf(node) ?? {} })
@@ -28,6 +30,10 @@ export function keeperOptions(
       if (from === undefined || !membersOf(group).some(isElsewhere)) return undefined
       const to = candidates(workload).find((node) => isElsewhere(node) && mayTry(node))
       return to === undefined ? undefined : { from, to }
+    },
+    async compareCopies(workload, staying, signal) {
+      const [found] = await checks.compare(workload, staying, signal)
+      if (found !== undefined) throw new DwcpError('ERR_CORE_DATA_AT_RISK', findingInWords(found))
     },
     replicasOf: (workload) => loaded.replicasOf(workload),
     hasFailedDisk: (node) => peers.hasFailedDisk(node),

@@ -2,20 +2,22 @@ import { setMaxListeners } from 'node:events'
 import { callListener, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
-import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
+import type { FleetView } from '../fleet/fleet-view.js'
 import type { SnapshotCustody } from '../kinds/machines/snapshot-custody.js'
 import { statusInWords } from '../workloads/workload-status.js'
+import { type ComparisonParts, compareRunning } from './compare-before-move.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { Mover } from './mover.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
 interface DrainParts
-  extends Pick<NodeContext, 'clock' | 'closing' | 'logger' | 'options' | 'room' | 'rules'>,
-    Pick<Runtime, 'durable' | 'migrator' | 'ownership' | 'table'> {
+  extends ComparisonParts,
+    Pick<NodeContext, 'closing' | 'logger' | 'room' | 'rules'>,
+    Pick<Runtime, 'migrator' | 'ownership' | 'table'> {
   readonly scheduler: Pick<Scheduler, 'keeperCandidates'>
   readonly mover: Pick<Mover, 'moveAway'>
-  readonly disks: FleetDisks
+  readonly view: Pick<FleetView, 'warnings'>
   readonly snapshots: Pick<SnapshotCustody, 'drain'>
   readonly doors: () => readonly DoorStatus[]
 }
@@ -29,6 +31,10 @@ const POLL_MS = 20
 const CANDIDATES_MS = 1000
 /** How long an owner gets to replace a copy that it has dropped first. */
 const REPLACE_MS = 10_000
+/** How long a replica gets to take over from disks that have turned out to be bad. */
+const TAKE_OVER_MS = 30_000
+/** The share of its time that a node which is about to close spends on comparing copies. The moves need the rest. */
+const COMPARISON_RATIO = 1 / 3
 
 /** Moves the workloads of a node that accepts no new ones, and then the copies that it keeps for others. */
 export class Drain {
@@ -39,6 +45,8 @@ export class Drain {
   readonly #moved: DrainReport['moved'][number][] = []
   readonly #stayed: DrainReport['stayed'][number][] = []
   readonly #candidates = new Map<WorkloadId, { readonly atMs: number; readonly nodes: readonly NodeId[] }>()
+  /** When a node that is about to close stops comparing copies. */
+  #compareUntilMs = Number.POSITIVE_INFINITY
 
   constructor(parts: DrainParts, options: DrainOptions) {
     this.#parts = parts
@@ -47,23 +55,30 @@ export class Drain {
 
   async run(): Promise<DrainReport> {
     const { clock, closing } = this.#parts
-    const { only, shutdownTimeoutMs, signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
     using ending = new LinkedAbort(signal, closing)
     setMaxListeners(0, ending.signal)
     if (timeoutMs < 2 ** 31) ending.abortAfter(clock, timeoutMs, () => new Error(`it did not move within ${timeoutMs} ms`))
+    this.#compareUntilMs = clock.monotonicMs() + COMPARISON_RATIO * timeoutMs
     await this.#parts.disks.local.readAll()
     const counts = this.#countCopies()
     await this.#moveAll(ending.signal)
-    await this.#moveCopies(ending.signal)
-    // A copy may have become a workload meanwhile, by a take-over.
-    await this.#moveAll(ending.signal)
+    // A copy may become a workload meanwhile, by a take-over, and its move leaves a copy again.
+    for (let moved = -1; moved < this.#moved.length; ) {
+      moved = this.#moved.length
+      await this.#moveCopies(ending.signal)
+      await this.#moveAll(ending.signal)
+    }
     const degraded = await this.#findDegraded(counts, ending.signal)
     // A node that is about to close waits for no snapshots. They follow when it is back.
-    const isClosing = only !== undefined || shutdownTimeoutMs !== undefined
-    const snapshots = isClosing ? [] : await this.#parts.snapshots.drain(this.#moved, ending.signal)
+    const snapshots = this.#isClosing ? [] : await this.#parts.snapshots.drain(this.#moved, ending.signal)
     for (const each of [signal, closing]) each?.throwIfAborted()
     this.#notify()
     return { ...this.#report(), ...(degraded.length > 0 && { degraded }), ...(snapshots.length > 0 && { snapshots }) }
+  }
+
+  get #isClosing(): boolean {
+    return this.#options.only !== undefined || this.#options.shutdownTimeoutMs !== undefined
   }
 
   async #moveAll(signal: AbortSignal): Promise<void> {
@@ -94,6 +109,7 @@ export class Drain {
     try {
       await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
       await this.#parts.disks.local.read(workload)
+      await this.#compare(workload, signal)
       if (this.#isMovable(workload)) this.#moved.push(await this.#migrate(workload, signal))
       else if (table.isDurable(workload))
         throw new Error(table.status(workload).reason ?? `it ${statusInWords(table.status(workload).status)}`)
@@ -108,6 +124,23 @@ export class Drain {
     }
     this.#moving.delete(workload)
     this.#notify()
+  }
+
+  /** The guest must not go on from a replica that has rotted. A shutdown does not wait for the end of that, nor fail by it. */
+  async #compare(workload: WorkloadId, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#parts
+    using limit = new LinkedAbort(signal)
+    const leftMs = Math.max(0, this.#compareUntilMs - clock.monotonicMs())
+    if (this.#isClosing && leftMs < 2 ** 31) limit.abortAfter(clock, leftMs, () => new Error('the shutdown leaves no time'))
+    try {
+      await compareRunning(this.#parts, workload, limit.signal)
+    } catch (error) {
+      const isBad = isDwcpError(error) && error.details['reason'] === 'bad'
+      const untilMs = clock.monotonicMs() + (isBad ? TAKE_OVER_MS : 0)
+      while (!signal.aborted && clock.monotonicMs() < untilMs && this.#here().includes(workload))
+        await sleepUntilAborted(clock, POLL_MS, signal)
+      if (!this.#isClosing && (!isBad || this.#here().includes(workload))) throw error
+    }
   }
 
   async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
@@ -125,7 +158,7 @@ export class Drain {
         const { to, pausedMs, throttled, isOff } = await mover.moveAway(
           workload,
           { exceedDowntime: true, signal, onProgress },
-          { failed, toUntrusted: this.#options.toUntrusted === true },
+          { failed, skipsComparison: true, toUntrusted: this.#options.toUntrusted === true },
         )
         return { workload, to, pausedMs, ...(throttled && { throttled }), ...(isOff && { isOff }) }
       } catch (error) {
@@ -140,14 +173,21 @@ export class Drain {
   /** Waits while there is a copy here that another member could keep, and an owner to move it. */
   async #moveCopies(signal: AbortSignal): Promise<void> {
     const { clock, durable, ownership } = this.#parts
-    const canMove = (workload: WorkloadId): boolean =>
-      this.#candidatesFor(workload).includes(ownership.known(workload)?.owner ?? '') && this.#isReplaceable(workload)
+    const canMove = (workload: WorkloadId): boolean => {
+      const owner = ownership.known(workload)?.owner ?? ''
+      return this.#candidatesFor(workload).includes(owner) && this.#isReplaceable(workload) && !this.#isDisputed(workload, owner)
+    }
     if (signal.aborted || !this.#copies().some(canMove)) return
     // This only asks the owners. It is not awaited, since one of them may be gone.
     using asking = new LinkedAbort(signal)
     durable.current?.keepers?.drain(asking.signal, (workload) => this.#isReplaceable(workload)).catch(() => undefined)
     while (!signal.aborted && this.#copies().some(canMove)) await sleepUntilAborted(clock, POLL_MS, signal)
     asking.abort()
+  }
+
+  /** An owner whose copies differ gives none up, until an operator has decided. */
+  #isDisputed(workload: WorkloadId, owner: NodeId): boolean {
+    return this.#parts.view.warnings().some((one) => one.kind === 'copy' && one.workload === workload && one.node === owner)
   }
 
   #isReplaceable(workload: WorkloadId): boolean {

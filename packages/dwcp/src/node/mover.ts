@@ -3,31 +3,36 @@ import { disposable, LinkedAbort, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
-import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMigrationReport } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
-import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { type MigrationTargets, requireMove } from '../scheduling/migration-targets.js'
+import { type ComparisonParts, compareOff, compareRunning } from './compare-before-move.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 import type { Starter } from './starter.js'
 
 interface MoverParts
-  extends Pick<NodeContext, 'closing' | 'counter' | 'group' | 'kinds' | 'network' | 'room'>,
+  extends ComparisonParts,
+    Pick<NodeContext, 'closing' | 'counter' | 'group' | 'kinds' | 'network' | 'room'>,
     Pick<Runtime, 'migrator' | 'ownership' | 'progress' | 'table'> {
   readonly scheduler: Scheduler
   readonly starter: Pick<Starter, 'open'>
   readonly targets: MigrationTargets
   readonly view: FleetView
   readonly publisher: Publisher
-  readonly calls: FleetCalls
   readonly reputation: Reputation
-  readonly disks: FleetDisks
+}
+
+interface MoveAwayOptions {
+  readonly failed?: ReadonlyMap<NodeId, string>
+  readonly toUntrusted?: boolean
+  /** Whether the caller has compared the copies, or has no time for that. */
+  readonly skipsComparison?: boolean
 }
 
 const GREETING_WAIT_MS = 5_000
@@ -75,12 +80,8 @@ export class Mover {
    * Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then.
    * With `toUntrusted`, it may leave the trusted domain unless it demands that.
    */
-  async moveAway(
-    workload: WorkloadId,
-    options: MigrateOptions,
-    { failed = new Map(), toUntrusted = false }: { readonly failed?: ReadonlyMap<NodeId, string>; readonly toUntrusted?: boolean } = {},
-  ): Promise<NodeMigrationReport> {
-    return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, failed, toUntrusted))
+  async moveAway(workload: WorkloadId, options: MigrateOptions, choice: MoveAwayOptions = {}): Promise<NodeMigrationReport> {
+    return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, choice))
   }
 
   /** Cancels the migration of a workload as its caller could, whoever that is. */
@@ -112,6 +113,7 @@ export class Mover {
     const entry = { workload, abort }
     this.#moves.add(entry)
     using _listed = disposable(() => void this.#moves.delete(entry))
+    await compareOff(this.#parts, workload, signal)
     return await this.#parts.disks.whileOpen(
       workload,
       { open: (launch) => this.#parts.starter.open(launch, signal), signal },
@@ -127,14 +129,13 @@ export class Mover {
   async #moveAway(
     here: HostedWorkload,
     options: MigrateOptions,
-    failed: ReadonlyMap<NodeId, string>,
-    toUntrusted: boolean,
+    { failed = new Map(), skipsComparison = false, toUntrusted = false }: MoveAwayOptions,
   ): Promise<NodeMigrationReport> {
     const { ownership, room } = this.#parts
     const workload = here.id
     const { demand, ...rest } = room.needsOf(workload)
     const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
-    const moveTo = (node: NodeId): Promise<MigrationReport> => this.#migrateTo(here, node, options, true)
+    const moveTo = (node: NodeId): Promise<MigrationReport> => this.#migrateTo(here, node, options, { asksFirst: true, skipsComparison })
     const task = { workload, needs, from: this.#self, keepers: ownership.known(workload)?.keepers, toUntrusted }
     const report = await this.#parts.scheduler.onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), moveTo)
     await this.#parts.scheduler.awaitNews(workload, report.to)
@@ -156,9 +157,17 @@ export class Mover {
     await this.#parts.scheduler.requireDomain({ workload, needs: room.needsOf(workload) }, target)
   }
 
-  async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
+  async #migrateTo(
+    workload: HostedWorkload,
+    target: NodeId,
+    options: MigrateOptions,
+    { asksFirst = false, skipsComparison = false } = {},
+  ): Promise<MigrationReport> {
     const { calls, closing, counter, migrator, network, progress, publisher, room, view } = this.#parts
     await this.#requireTarget(workload.id, target)
+    // A move to a replica keeps all copies, and they are compared afterwards. Any other gives one up as soon as it has ended.
+    if (!skipsComparison && !this.#parts.ownership.known(workload.id)?.keepers?.includes(target))
+      await compareRunning(this.#parts, workload.id, options.signal ?? closing)
     const uses = this.#parts.table.programs.usesOf(workload.id)
     if (uses.length > 0 && view.supports(target, 'effect-checks'))
       await this.#parts.scheduler.ask(target, { kind: 'effects', workload: workload.id, uses }, options.signal)

@@ -6,6 +6,7 @@ import { openJournal } from '@dwcp/migration/host'
 import { createReputation } from '@dwcp/security/reputation'
 import { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
+import { askToVerify } from '../durable/ask-to-verify.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
@@ -260,6 +261,7 @@ async function openParts(
     isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),
     isAsleep: (workload) => fleet.view.holders(workload).some(({ durable }) => durable?.isAsleep),
+    verifyOn: (...question) => askToVerify(fleet.calls, ...question),
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
   network.links.watchSessions(transport)

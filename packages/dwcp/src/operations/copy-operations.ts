@@ -1,6 +1,7 @@
 import { every, messageOf, unlessLate, withoutUndefined } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { askToVerify } from '../durable/ask-to-verify.js'
 import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../durable/copy-types.js'
 import type { KnownDisks } from '../kinds/machines/off-copies.js'
 import { verifySnapshots } from '../kinds/machines/operations/snapshot-operations.js'
@@ -185,13 +186,13 @@ export async function copyOn(node: NodeId, workload: WorkloadId, context: Operat
 export async function verifyOn(
   node: NodeId,
   workload: WorkloadId | undefined,
-  copies: readonly CopyStatus[],
+  copies: readonly Pick<CopyStatus, 'node' | 'workload'>[],
   context: OperationContext,
 ): Promise<readonly CopyFinding[]> {
   const { fleet, signal } = context
   if (node === context.node.id) return verifyHere(workload, context)
   try {
-    return v.parse(Findings, await fleet.calls.call(node, { kind: 'verify-copies', ...withoutUndefined({ workload }) }, signal))
+    return await askToVerify(fleet.calls, node, workload, signal)
   } catch (error) {
     signal.throwIfAborted()
     const reason = messageOf(error)

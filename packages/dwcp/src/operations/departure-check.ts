@@ -1,6 +1,8 @@
 import { unlessLate } from '@dwcp/base'
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { NO_CHECKS } from '../durable/copy-types.js'
+import { differenceOf, wholeOf } from '../kinds/machines/off-copies.js'
 import { membersOf } from '../membership/group-members.js'
 import { isRevoked } from '../membership/revoked.js'
 import { whyCannotRun } from '../scheduling/why-cannot-run.js'
@@ -78,17 +80,45 @@ export async function checkDeparture(
     const hasAnother = keepers.some((one) => !names.includes(one) && isUp(one))
     return [there, ...keepers].some((one) => names.includes(one)) && !hasAnother && sizeBytes > 0 ? [id] : []
   })
+  const unproven = await findUnproven(names.filter(isUp), isUp, grants, [...lost, ...stranded, ...onlyCopies, ...machines, ...off], context)
   const risks = [
     [lost, `would stay lost even if the files of ${who} came back, so put those back, or use "backup restore --in-place" or "end" first`],
     [stranded, `would be stranded outside of the group, so drain ${who} first`],
     [onlyCopies, `could be lost for good, since no other running node has a copy that it can run, so start ${who} again`],
     [machines, `may still run, since a virtual machine outlives its node, and its disks are only on that host, so start ${who} again`],
     [off, `could not start again, since the newest disks are only on ${who}, so start and drain that first`],
+    [unproven, `may have a sound copy only on ${who}, since the others are bad, differ or cannot be read, so see "dwcp copies --verify"`],
   ] as const
-  const workloads = [...lost, ...stranded, ...onlyCopies, ...machines, ...off]
+  const workloads = risks.flatMap(([atRisk]) => atRisk)
   if (workloads.length === 0) return
   const text = risks.flatMap(([atRisk, why]) => (atRisk.length === 0 ? [] : `${listOf(atRisk)} ${why}`)).join('; ')
   throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${text}; or give --force to ${step} ${who} all the same`, { details: { workloads } })
+}
+
+/** The workloads with a copy on a `leaving` node that still runs, and whose other copies are not found sound when they are read now. */
+async function findUnproven(
+  leaving: readonly NodeId[],
+  isUp: (node: NodeId) => boolean,
+  grants: readonly Grant[],
+  except: readonly WorkloadId[],
+  context: OperationContext,
+): Promise<readonly WorkloadId[]> {
+  const { disks } = context.fleet
+  const running = grants.flatMap(({ ended, keepers = [], workload }) => (ended === undefined ? [{ workload, keepers, isOff: false }] : []))
+  const off = disks.off().map(({ copies, id }) => ({ workload: id, keepers: copies?.keepers ?? [], isOff: true }))
+  const unproven: WorkloadId[] = []
+  for (const { isOff, keepers, workload } of [...running, ...off]) {
+    if (except.includes(workload) || !keepers.some((node) => leaving.includes(node))) continue
+    // Disks at rest are compared by checksums, which each node takes for itself.
+    const asked = keepers.filter((node) => isUp(node) && (isOff || !leaving.includes(node)))
+    const found = await Promise.all(asked.map((node) => verifyOn(node, workload, [{ workload, node }], context)))
+    const known = isOff ? await disks.survey(workload) : undefined
+    const isOutvoted =
+      known !== undefined && asked.some((node) => !leaving.includes(node) && !wholeOf(known).some((one) => one.node === node))
+    const isInDoubt = found.flat().some(({ node, reason }) => !leaving.includes(node) && reason !== NO_CHECKS)
+    if (isInDoubt || isOutvoted || (known && differenceOf(known))) unproven.push(workload)
+  }
+  return unproven
 }
 
 /** The snapshots of one machine that only one node has. */

@@ -4,6 +4,7 @@ import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet-types.js'
+import { loneDisksProblems } from '../kinds/machines/off-copies.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { isRevoked } from '../membership/revoked.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
@@ -66,6 +67,10 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...fleet.disks
       .problems()
       .filter((one) => inScope(one.node) && !(one.kind === 'workload' && lost.some(({ id }) => id === one.workload))),
+    ...fleet.disks
+      .newest()
+      .filter((one) => inScope(one.node))
+      .flatMap((one) => loneDisksProblems(one, node.ownership.known(one.id))),
     ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node) && !isRepeated(one))),
   ]
   return { ...withoutUndefined({ group }), down: [...lost, ...down], problems }

@@ -47,10 +47,10 @@ async function openStage(names: readonly string[], options: Partial<NodeOptions>
     start,
     durableOf,
     /** Starts a workload on a, and gives it a value by which its files can be found. Only with `isLogged` does no checkpoint have that. */
-    async run(id: string, { isShard = false, isLogged = false } = {}) {
+    async run(id: string, { isShard = false, isLogged = false, replicas = 1 } = {}) {
       const value = randomBytes(24).toString('hex')
       values.set(id, value)
-      await nodes[0]?.run(isShard ? rooms : store, { id, durable: { takeOverMs: 10_000 } })
+      await nodes[0]?.run(isShard ? rooms : store, { id, durable: { takeOverMs: 10_000, replicas } })
       await (isShard ? client.program<Room>(id, value).add(value) : client.request(id, kv.put('key', Buffer.from(value))))
       // A stop writes a whole image, and so does the start after it.
       if (!isLogged) for (const order of ['stop', 'start']) await nodes[0]?.operations.call(order, { workload: id })
@@ -169,4 +169,15 @@ test('checkpoints that are taken during a check do not make a copy look bad', LO
   await expect.poll(async () => simulation.decode((await client.request('busy', simulation.status())).payload).filled, SOON).toBe(6_000)
   for (let round = 0; round < 5; round++) expect(await findings(a)).toEqual([])
   expect([...found]).toEqual([])
+})
+
+test('a drained replica gives its copy up only when the one that stays was read and replaced', LONG, async () => {
+  const { a, durableOf, found, nodes, placeOf, run } = await openStage([...NAMES, 'd'])
+  await run('job', { replicas: 2 })
+  const [, staying = '', leaving] = durableOf('job')?.keepers ?? []
+  await expect.poll(() => placeOf('job', staying), SOON).toBeDefined()
+  await FILE_FAULTS.changed(...(await placeOf('job', staying)))
+  expect(await nodes.find(({ id }) => id === leaving)?.drain()).toEqual({ moved: [], stayed: [], copies: [] })
+  expect([...found]).toEqual([`job on ${staying}`])
+  await expect.poll(() => findings(a), SOON).toEqual([])
 })

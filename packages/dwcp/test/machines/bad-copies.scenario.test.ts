@@ -1,12 +1,14 @@
 // The places where the copy of a machine can go bad. Those of programs are in ../durable/bad-copies.scenario.test.ts.
-import { readdir, readFile, rename } from 'node:fs/promises'
+import { readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import type { Health } from '../../src/index.ts'
 import { copyProblems, FILE_FAULTS, findings, listCopies } from '../durable/file-faults.ts'
 import { answer, durableOn, openTrio, SOON, whole } from './kept-sites.ts'
 import { host, qemuImg, type Site } from './tiny-machines.ts'
 
 const PATTERN = 0x5a
+const ROTTEN = Buffer.of(...Buffer.alloc(16, PATTERN), PATTERN ^ 1, ...Buffer.alloc(16, PATTERN))
 const keptDisk = ({ directory }: Site) => join(`${directory}.kept`, 'disk-0.qcow2')
 const placeIn = async (path: string) => [path, (await readFile(path)).indexOf(Buffer.alloc(4096, PATTERN)) + 70_000] as const
 
@@ -108,6 +110,62 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     await settled()
     await expectPattern(keeper)
     await expect.poll(() => copyProblems(keeper.node), SOON).toEqual([])
+  })
+
+  test.for([
+    ['a drain', 'keeper'],
+    ['a drain', 'owner'],
+    ['a move', 'keeper'],
+    ['a move', 'owner'],
+    ['a move to a third node', 'owner'],
+    ['a drain of the replica', 'owner'],
+  ] as const)('does not become the truth by %s, if it is on the %s', async ([step, role]) => {
+    const { named, settled } = await openMachine()
+    const { keeper, owner } = await settled()
+    const all = ['a', 'b', 'c'].map(named)
+    const third = all.find((site) => site !== owner && site !== keeper) as Site
+    await FILE_FAULTS.changed(...(await placeIn(role === 'owner' ? owner.disk : keptDisk(keeper))))
+    const drained = step === 'a drain' ? owner : step === 'a drain of the replica' ? keeper : undefined
+    if (drained) expect(await drained.node.drain()).toMatchObject({ stayed: [], copies: [] })
+    else if (step === 'a move') await owner.node.migrate('vm', keeper.node.id, { exceedDowntime: true })
+    else await expect(owner.node.migrate('vm', third.node.id, { exceedDowntime: true })).rejects.toThrow('the copy of vm on a is bad')
+    // Nobody orders a check, and the background makes none.
+    const soundCopies = async () => {
+      const running = all.find((site) => durableOn(site)?.condition === 'running')
+      const keepers = (running && durableOn(running)?.keepers.map(named)) ?? []
+      const images = await Promise.all(keepers.map((site) => readFile(site === running ? site.disk : keptDisk(site))))
+      return images.filter((image) => image.includes(Buffer.alloc(32, PATTERN)) && !image.includes(ROTTEN)).length
+    }
+    await expect.poll(soundCopies, { ...SOON, interval: 200 }).toBe(2)
+  })
+
+  test('that differs from the replica is not confirmed by a new copy, and that replica is neither drained nor removed', async () => {
+    const { a, named } = await openMachine()
+    const keeper = named((await whole(a))[0])
+    await FILE_FAULTS.changed(...(await placeIn(a.disk)))
+    expect(await keeper.node.drain()).toMatchObject({ copies: ['vm'] })
+    expect(await copyProblems(keeper.node)).toEqual([expect.stringContaining(`differ from those on ${keeper.node.id}`)])
+    await expect(a.node.operations.call('group.reconfigure', { remove: [keeper.node.id] })).rejects.toThrow('may have a sound copy only')
+    expect(durableOn(a)?.keepers).toEqual(['a', keeper.node.id])
+    expect((await readFile(keptDisk(keeper))).includes(ROTTEN)).toBe(false)
+  })
+
+  test('is not moved while the machine is off, and a sound one that has moved lacks its replica', async () => {
+    const { a, named } = await openMachine()
+    const keeper = named((await whole(a))[0])
+    await a.node.operations.call('stop', { workload: 'vm', timeoutMs: 0 })
+    await expect.poll(() => a.node.fleet.off()[0]?.copies?.keepers, SOON).toHaveLength(2)
+    const place = await placeIn(a.disk)
+    await FILE_FAULTS.changed(...place)
+    await expect(a.node.migrate('vm', keeper.node.id)).rejects.toThrow('differ, and nothing says which is right')
+    await rm(a.disk)
+    await keeper.node.run({ machine: 'vm' }, { id: 'vm' })
+    const [next = ''] = await whole(keeper)
+    await keeper.node.operations.call('stop', { workload: 'vm', timeoutMs: 0 })
+    await expect.poll(() => keeper.node.fleet.off()[0]?.copies?.keepers, SOON).toHaveLength(2)
+    await keeper.node.migrate('vm', next)
+    const problems = async () => ((await keeper.node.operations.call('fleet')) as Health).problems.map(({ message }) => message)
+    await expect.poll(problems, SOON).toContainEqual(expect.stringContaining(`vm is off, and short of copies: it has 1 of 2, on ${next}`))
   })
 
   test('is reported if all copies have the same change', async () => {

@@ -33,6 +33,11 @@ export interface KeepersOptions {
     keepers: readonly NodeId[],
     mayTry?: (node: NodeId) => boolean,
   ) => { readonly from: NodeId; readonly to: NodeId } | undefined
+  /**
+   * Reads this node's copy and those that are `staying`, and rejects unless all are sound. A current copy is dropped only after that.
+   * @defaultValue none is read
+   */
+  readonly compareCopies?: (workload: WorkloadId, staying: readonly NodeId[], signal: AbortSignal) => Promise<void>
   /** How many other nodes should keep a copy now, in place of the workload's setting. */
   readonly replicasOf?: (workload: WorkloadId) => number | undefined
   /** Whether the disk of a node, which may be this one, completes no syncs. Such a node is replaced. @defaultValue none has failed */

@@ -2,6 +2,7 @@ import { Deferred, GRACE_MS, LATE_MS, messageOf, onAbort, replicaSilenceMs } fro
 import type { Grant, NodeId } from '@dwcp/interface'
 import { type KeepersContext, MAX_REPLICAS, type Stopwatch } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
+import { DropCheck } from './drop-check.js'
 import { type Message, post } from './messages.js'
 import { RemoteDisk } from './remote-disk.js'
 import { Replica } from './replica.js'
@@ -36,6 +37,7 @@ export class Replication {
   /** The nodes that are listed, have a link, or have failed. The confirmed ones are in the order of the group's record. */
   readonly #replicas = new Map<NodeId, Replica>()
   readonly #resignation: Resignation
+  readonly #dropCheck: DropCheck
   readonly #copied = new Deferred()
   readonly #closing = new AbortController()
   /** The last list of keepers that was proposed to the group. One that has failed is repeated at the next tick. */
@@ -63,6 +65,7 @@ export class Replication {
     this.#workload = workload
     this.#grant = grant
     this.#resignation = new Resignation(options, workload, grant)
+    this.#dropCheck = new DropCheck(options, grant.workload, this.#closing.signal, () => this.#reconcile())
     this.#lastWanted = this.#wanted
     for (const node of (grant.keepers ?? []).filter((keeper) => keeper !== grant.owner)) {
       this.#replicas.set(node, new Replica(node, 'confirmed', this.#nowMs))
@@ -227,11 +230,15 @@ export class Replication {
     const expectsMore = this.#recruit()
     if (!expectsMore || this.#proposal === 'failed' || this.#confirmed.length >= this.#wanted) this.#copied.resolve()
     if (this.#proposal === 'pending' || this.#proposal === 'failed') return
-    const chosen = this.#choose(expectsMore)
+    const best = this.#choose(expectsMore)
+    // A keeper that has failed or is behind holds answers up, so it waits for no comparison.
+    const leaving = this.#listed.filter((one) => one.link?.isCaughtUp === true && !one.link.isSilent && !best.includes(one))
+    const isHeld = !this.#dropCheck.allows(best, leaving)
+    const chosen = isHeld ? this.#besides(leaving, best) : best
     const isSwapping = (one: Replica): boolean => one.replaces !== undefined && one.link?.isCaughtUp === false && this.#isWanted(one)
     if (this.#proposal === 'to repeat' || chosen.length !== this.#listed.length || chosen.some(({ isListed }) => !isListed))
       void this.#keep(chosen)
-    else if (chosen.filter((replica) => this.#isSound(replica)).length >= this.#wanted)
+    else if (!isHeld && chosen.filter((replica) => this.#isSound(replica)).length >= this.#wanted)
       for (const replica of this.#newcomers) if (!isSwapping(replica)) this.#drop(replica)
   }
 
@@ -280,6 +287,12 @@ export class Replication {
     const stays = (replica: Replica): boolean =>
       this.#workload.settings.whenFewer === 'wait' || (!replica.hasFailed && (expectsMore || !this.#isLeaving(replica)))
     return [...new Set([...sound, ...this.#listed.filter(stays)])].slice(0, MAX_REPLICAS)
+  }
+
+  /** The keepers while some cannot leave yet. A newcomer is listed only if one is missing, since its copy may repeat the owner's damage. */
+  #besides(leaving: readonly Replica[], best: readonly Replica[]): readonly Replica[] {
+    const listed = this.#listed.filter((one) => leaving.includes(one) || best.includes(one))
+    return [...new Set([...listed, ...best])].slice(0, Math.max(listed.length, this.#wanted))
   }
 
   async #keep(chosen: readonly Replica[]): Promise<void> {

@@ -1,6 +1,7 @@
 // The copies of a durable machine that is off. Each start and each move takes a new epoch, so the group's log says which are still equal.
 import type { Grant, NodeId } from '@dwcp/interface'
 import { isUnrelated, type NodeDisks } from '../../fleet/disk-records.js'
+import type { Problem } from '../../workloads/health-types.js'
 
 /** What is known of the disks of one name. */
 export interface KnownDisks {
@@ -44,6 +45,14 @@ export const wholeOf = (known: KnownDisks): readonly NodeDisks[] =>
 
 /** The disks from which the machine could start now without any loss, the owner's first. */
 export const usableOf = (known: KnownDisks): readonly NodeDisks[] => wholeOf(known).filter(({ node }) => known.answers(node))
+
+/** The problem of a durable machine that has moved while it was off. That takes an epoch without keepers, so its copies are old since. */
+export function loneDisksProblems(newest: NodeDisks, grant: Grant | undefined): readonly (Problem & { readonly node: NodeId })[] {
+  const { id: workload, isOff, node, replicas = 0 } = newest
+  if (!isOff || replicas === 0 || grant === undefined || grant.keepers !== undefined) return []
+  const message = `${workload} is off, and short of copies: it has 1 of ${1 + replicas}, on ${node}. Start the machine, which makes new ones`
+  return [{ kind: 'workload', node, workload, message }]
+}
 
 const lastOf = (known: KnownDisks): readonly NodeDisks[] => [...known.newest, ...known.all.filter((one) => isOfLastRun(one, known))]
 

@@ -84,6 +84,7 @@ export class LazyDurable implements AsyncDisposable {
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
         isAsleep: (workload) => this.#fleet?.isAsleep(workload) ?? false,
+        verifyOn: async (...question) => this.#fleet?.verifyOn(...question) ?? [],
         authorize: (from) => {
           if (this.#fleet === undefined) throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} is starting`)
           this.#fleet.authorize(from)

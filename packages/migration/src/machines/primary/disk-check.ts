@@ -11,7 +11,7 @@ import { runTool } from '../host.js'
 import type { MachineFiles } from '../machine-files.js'
 import { Hints } from '../move/reuse/hints.js'
 import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
-import { MAX_WRITE_BYTES } from './changes.js'
+import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
 import { dataRangesOf, readRange } from './disk-blocks.js'
 
 /** Disks are compared in chunks of this length. */
@@ -50,6 +50,8 @@ export const CheckQuestionSchema: v.GenericSchema<unknown, CheckQuestion> = v.va
 export interface CheckAnswer {
   readonly chunks?: readonly number[] | undefined
   readonly digest?: string | undefined
+  /** Beside `digest`: the one on which all copies agreed when this keeper was the owner, if nothing was written there since. */
+  readonly agreed?: string | undefined
   readonly bytes?: Uint8Array | undefined
   readonly exists?: boolean | undefined
   readonly fault?: string | undefined
@@ -58,10 +60,19 @@ export interface CheckAnswer {
 export const CheckAnswerSchema: v.GenericSchema<unknown, CheckAnswer> = v.object({
   chunks: v.optional(v.array(Count)),
   digest: v.optional(v.string()),
+  agreed: v.optional(v.string()),
   bytes: v.optional(v.custom<Uint8Array>(isUint8Array)),
   exists: v.optional(v.boolean()),
   fault: v.optional(Reason),
 })
+
+/** Names the chunk of a disk that has this byte. */
+export const keyOf = (disk: number, offsetBytes: number): number => Math.floor(offsetBytes / CHUNK_BYTES) * 256 + disk
+
+/** Names the chunks that a write changes. */
+export function* keysOf({ disk, lengthBytes, offsetBytes }: DiskWrite): Generator<number> {
+  for (let at = offsetBytes - (offsetBytes % CHUNK_BYTES); at < offsetBytes + lengthBytes; at += CHUNK_BYTES) yield keyOf(disk, at)
+}
 
 /** Whether the disk itself has failed, and was not only full. After that, the page cache may have what the disk lacks. */
 export const isInputOutputError = (error: unknown): boolean => isDwcpError(error) && error.details['isInputOutputError'] === true

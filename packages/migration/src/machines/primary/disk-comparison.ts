@@ -16,6 +16,8 @@ import {
   type CheckAnswer,
   type CheckQuestion,
   FileWatch,
+  keyOf,
+  keysOf,
   PIECE_BYTES,
   type Reading,
   readDisk,
@@ -28,8 +30,8 @@ interface ComparisonParts {
   readonly definition: MachineDefinition
   /** The keepers that have caught up, each with signals of which one aborts when it may have missed a write. */
   readonly keepers: () => ReadonlyMap<string, readonly AbortSignal[]>
-  /** Resolves when the keepers that answers wait for have caught up, or have had a while for that. */
-  readonly caughtUp: (signal: AbortSignal) => Promise<void>
+  /** Resolves when the keepers that answers wait for have caught up, or with false when they have had a while for that. */
+  readonly caughtUp: (signal: AbortSignal) => Promise<boolean>
   readonly ask: (keeper: string, question: CheckQuestion, signal: AbortSignal) => Promise<CheckAnswer>
   /** Resolves when these keepers have all writes that were heard of before the call. */
   readonly flush: (keepers: readonly string[], signal: AbortSignal) => Promise<void>
@@ -60,7 +62,6 @@ const EXPORT_PREFIX = 'dwcp-compare-'
 const GROWTH_MS = 200
 
 const describe = ({ disk, offsetBytes }: Place): string => `the MiB at byte ${offsetBytes} of disk ${disk}`
-const keyOf = (disk: number, offsetBytes: number): number => Math.floor(offsetBytes / CHUNK_BYTES) * 256 + disk
 
 /**
  * Compares the disks of a running machine with those of its keepers, chunk by chunk. The guest is never held. What it writes during the
@@ -69,12 +70,16 @@ const keyOf = (disk: number, offsetBytes: number): number => Math.floor(offsetBy
  * Where copies differ, the digest on which they last agreed decides, if the guest has not written there since. Otherwise a majority does.
  */
 export class DiskComparison {
+  /** The agreed digests when the guest last stopped for a move. If it has left, they say which side of that move has rotted. */
+  digestsAtHandOver: Map<number, string> | undefined
   readonly #parts: ComparisonParts
   readonly #watch: FileWatch
   /** The digests on which all copies have agreed, of the chunks that were not written since. */
   readonly #agreed = new Map<number, string>()
   /** The keepers whose copies differ from this node's while nothing decides, each with the first such place. `OWN` stands for a change in all. */
   readonly #disputes = new Map<string, string>()
+  /** The keepers that were once found equal to all others. Any other may only repeat the damage that these disks had when it was filled. */
+  readonly #proven = new Set<string>()
   /** The chunk that is being compared, and the writes to it meanwhile. */
   #current: { readonly key: number; readonly writes: DiskWrite[] } | undefined
   /** Why this node's disks no longer give what the guest has written. */
@@ -96,9 +101,9 @@ export class DiskComparison {
     if (bytes !== undefined) void Hints.of(this.#parts.files, disk).noteBytes(offsetBytes, bytes)
     if (!this.#isLookDue) setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
     this.#isLookDue = true
-    for (let at = offsetBytes - (offsetBytes % CHUNK_BYTES); at < offsetBytes + lengthBytes; at += CHUNK_BYTES) {
-      this.#agreed.delete(keyOf(disk, at))
-      if (this.#current?.key === keyOf(disk, at)) this.#current.writes.push({ disk, lengthBytes, offsetBytes })
+    for (const key of keysOf(write)) {
+      this.#agreed.delete(key)
+      if (this.#current?.key === key) this.#current.writes.push({ disk, lengthBytes, offsetBytes })
     }
   }
 
@@ -112,10 +117,16 @@ export class DiskComparison {
     this.#agreed.clear()
   }
 
+  /** @param tap - Has aborted if writes may have gone unheard. */
+  handOver(tap: AbortSignal | undefined): void {
+    this.digestsAtHandOver = tap?.aborted === false ? this.#agreed : undefined
+  }
+
   /** Call this before these disks overwrite a copy. @param keeper - Without one, they are about to move, which may overwrite any copy. */
-  async requireTrusted(keeper?: { readonly name: string; readonly isOverwritten: boolean }): Promise<void> {
+  async requireTrusted(keeper?: { readonly name: string; readonly isCompared: boolean; readonly isWhole: boolean }): Promise<void> {
+    if (keeper?.isCompared) this.#proven.delete(keeper.name)
     await this.#look()
-    const isDisputed = keeper === undefined || (keeper.isOverwritten && this.#disputes.has(keeper.name))
+    const isDisputed = keeper === undefined || (keeper.isCompared && keeper.isWhole && this.#disputes.has(keeper.name))
     const reason = this.#damage ?? (isDisputed ? this.#difference : undefined)
     if (reason !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks on its owner are not copied, because ${reason}`)
   }
@@ -151,7 +162,7 @@ export class DiskComparison {
   async #compare(check: CopyCheck): Promise<CopyVerdict> {
     const { ask, definition, qemu } = this.#parts
     // Just after a move, the former owner counts as a replica and is still catching up.
-    if (check.isOrdered) await this.#parts.caughtUp(check.signal)
+    const areAllIn = !check.isOrdered || (await this.#parts.caughtUp(check.signal))
     const links = [...this.#parts.keepers()].filter(([keeper]) => check.canAsk(keeper))
     const keepers = new Set(links.map(([keeper]) => keeper))
     using ending = new LinkedAbort(check.signal, qemu.qmp.closed)
@@ -190,7 +201,8 @@ export class DiskComparison {
     for (const keeper of keepers) if (pass.differing.has(keeper) || pass.differing.has(OWN)) keepers.delete(keeper)
     for (const copy of [OWN, ...keepers]) if (!pass.differing.has(copy)) this.#disputes.delete(copy)
     await this.#askKeepers(pass, { step: 'end' })
-    return { replicaFaults, verifiedMs: pass.differing.size === 0 ? Date.now() : undefined }
+    if (pass.differing.size === 0) for (const keeper of keepers) this.#proven.add(keeper)
+    return { replicaFaults, verifiedMs: areAllIn && pass.differing.size === 0 ? Date.now() : undefined }
   }
 
   /** @throws `ERR_MACHINE_STATE` once a move has begun, which needs the disks for itself */
@@ -206,8 +218,11 @@ export class DiskComparison {
     this.#current = { key, writes }
     using _current = disposable(() => void (this.#current?.writes === writes && (this.#current = undefined)))
     await this.#parts.flush([...pass.keepers], pass.signal)
-    const digests = new Map([...(await this.#readAll(pass, client, { ...place, step: 'digest' }))].map(([copy, one]) => [copy, one.digest]))
+    const answers = await this.#readAll(pass, client, { ...place, step: 'digest' })
+    const digests = new Map([...answers].map(([copy, one]) => [copy, one.digest]))
     requireLinks()
+    const inherited = [...answers.values()].find(({ agreed }) => agreed !== undefined)?.agreed
+    if (inherited !== undefined && writes.length === 0 && !this.#agreed.has(key)) this.#agreed.set(key, inherited)
     const own = digests.get(OWN)
     if (own === undefined || digests.size < 2) return
     const isEqual = [...digests.values()].every((digest) => digest === own)
@@ -234,8 +249,9 @@ export class DiskComparison {
     const equalTo = (one: string): readonly string[] =>
       copies.filter((other) => contents.get(one)?.equals(contents.get(other) ?? Buffer.of()))
     if (equalTo(OWN).length === copies.length) return
-    // A copy that was made during a dispute only repeats this node's side of it.
-    const isMajority = (copy: string): boolean => this.#disputes.size === 0 && 2 * equalTo(copy).length > copies.length
+    // A copy that was made since the damage, or during a dispute, only repeats this node's side of it.
+    const hasVote = (copy: string): boolean => copy === OWN || this.#proven.has(copy) || !equalTo(OWN).includes(copy)
+    const isMajority = (copy: string): boolean => this.#disputes.size === 0 && 2 * equalTo(copy).filter(hasVote).length > copies.length
     const right = copies.find(isAsAgreed) ?? copies.find(isMajority)
     for (const copy of copies.filter((one) => !equalTo(right ?? OWN).includes(one))) {
       if (right !== undefined) await this.#condemn(pass, copy, `${describe(place)} has changed`)

@@ -273,6 +273,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   /** Gives the keepers the mark from which the target of a move goes on, behind the last writes of the guest, which has stopped. */
   handOver(digest: string): void {
     this.#isHandingOver = true
+    this.comparison.handOver(this.#tap?.signal)
     // Only the target's QEMU gets that bitmap, which takes a millisecond for each disk. If the move fails, a mark with a bitmap follows.
     this.#hasWritten = true
     this.#tellMark(digest)
@@ -305,9 +306,9 @@ export class ReplicatedDisks implements PrimaryReplica {
     if (!isAlive) await this.finished
   }
 
-  #caughtUp(signal?: AbortSignal): Promise<void> {
-    const isCaughtUp = (name: string): boolean => this.#feeds.get(name)?.feed.isStarted === true
-    return this.#changed.until(() => this.#isShut || [...this.#required.keys()].every(isCaughtUp), systemClock, CATCH_UP_MS, signal)
+  #caughtUp(signal?: AbortSignal): Promise<boolean> {
+    const areCaughtUp = (): boolean => [...this.#required.keys()].every((name) => this.#feeds.get(name)?.feed.isStarted === true)
+    return this.#changed.until(() => this.#isShut || areCaughtUp(), systemClock, CATCH_UP_MS, signal).then(areCaughtUp)
   }
 
   async #flush(feeds: readonly ReplicaFeed[]): Promise<void> {
@@ -386,7 +387,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       signal,
       token,
       theirMark: content?.checkpointDigest,
-      admit: (isCompared) => this.comparison.requireTrusted({ name, isOverwritten: isCompared && content !== undefined }),
+      admit: (isCompared) => this.comparison.requireTrusted({ name, isCompared, isWhole: content !== undefined }),
       askHashes: async (question) => v.parse(BlockHashesSchema, await this.#ask(name, { token, ...question }, signal)),
       drain: () => {
         this.#changed.notify()

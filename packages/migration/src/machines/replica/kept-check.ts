@@ -1,7 +1,8 @@
 import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
 import { protocolError } from '../../replication/messages.js'
 import type { MachineFiles } from '../machine-files.js'
-import { type CheckAnswer, type CheckQuestion, FileWatch } from '../primary/disk-check.js'
+import type { DiskWrite } from '../primary/changes.js'
+import { type CheckAnswer, type CheckQuestion, FileWatch, keyOf, keysOf } from '../primary/disk-check.js'
 import type { OpenCopy } from './open-copy.js'
 
 interface KeptParts {
@@ -20,16 +21,23 @@ export class KeptCheck {
   token: string | undefined
   /** When the owner has last found this copy equal to its own. */
   verifiedMs: number | undefined
+  /** The digests on which all copies agreed when the machine moved away from this node, of the chunks that were not written since. */
+  agreed: Map<number, string> | undefined
   readonly #parts: KeptParts
 
   constructor(parts: KeptParts) {
     this.#parts = parts
   }
 
-  /** Call this when a catch-up begins. */
-  begin(token: string): void {
+  /** Call this when a catch-up begins. @param since - The mark from which it has all writes of the guest, if there is one. */
+  begin(token: string, since?: string): void {
     this.token = token
     this.verifiedMs = undefined
+    if (since === undefined) this.agreed = undefined
+  }
+
+  noteWrite(write: DiskWrite): void {
+    if (this.agreed !== undefined) for (const key of keysOf(write)) this.agreed.delete(key)
   }
 
   async verify({ depth, isOrdered }: CopyCheck): Promise<CopyVerdict> {
@@ -69,7 +77,11 @@ export class KeptCheck {
     })
     if (copy === undefined) throw protocolError('no owner writes to this copy')
     // Reads take no turn, so that no write waits for them.
-    if (question.step !== 'begin') return copy.read(question)
+    if (question.step !== 'begin') {
+      const read = await copy.read(question)
+      const agreed = question.step === 'digest' ? this.agreed?.get(keyOf(question.disk, question.offsetBytes)) : undefined
+      return agreed === undefined ? read : { ...read, agreed }
+    }
     const fault = (await copy.watch.look())?.fault ?? (await copy.watch.checkTables(question.isOrdered))
     return fault === undefined ? {} : { fault }
   }

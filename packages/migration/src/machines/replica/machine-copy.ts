@@ -329,7 +329,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     this.record = open.record
     this.#sequence = undefined
     this.token = token
-    this.check.begin(token)
+    this.check.begin(token, since)
     return open
   }
 
@@ -408,7 +408,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     // A journal that is repeated would give the record a position again.
     const damage = this.#damage ?? record.damage
     if (damage !== undefined) throw machineError('ERR_MACHINE_DISKS', `the copy of ${this.#id} on this node is bad: ${damage}`)
-    this.#open = await OpenCopy.open(this.#aside, record, isKnownSound)
+    this.#open = await OpenCopy.open(this.#aside, record, (write) => this.check.noteWrite(write), isKnownSound)
     return this.#open
   }
 

@@ -82,6 +82,8 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     if (!(replica instanceof ReplicatedDisks)) throw new TypeError(`${id} is no machine of this driver`)
     // Known from here on, so that a record on the disk is found even if the next step fails.
     const copy = copyOf(id)
+    const { token } = copy.check
+    copy.check.agreed = undefined
     // The keepers of a machine that has arrived are chosen by its settings while this is under way.
     if (replica.hasArrived) copy.record ??= { id, settings: replica.settings }
     await replica.begin(epoch, (node, question, signal) =>
@@ -90,7 +92,12 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     // Disks with neither a mark nor a record would pass for the machine's newest after a crash, although a keeper has gone on.
     if (replica.hasArrived) await site.filesOf(id).removeMark()
     primaries.set(id, replica)
-    void replica.finished.then(() => primaries.get(id) === replica && primaries.delete(id))
+    void replica.finished.then(({ kind }) => {
+      if (primaries.get(id) !== replica) return
+      primaries.delete(id)
+      // A catch-up that has begun may have written already.
+      if (kind === 'moved' && copy.check.token === token) copy.check.agreed = replica.comparison.digestsAtHandOver
+    })
     await copy.dropAside()
     await copy.read()
   }

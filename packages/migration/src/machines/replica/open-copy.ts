@@ -32,6 +32,7 @@ export class OpenCopy {
   record: CopyRecord
   readonly watch: FileWatch
   readonly #files: MachineFiles
+  readonly #onWrite: (write: DiskWrite) => void
   readonly #path: string
   readonly #disks: ServedDisk[] = []
   readonly #sizes: number[] = []
@@ -50,7 +51,8 @@ export class OpenCopy {
   #journalBytes = 0
   #staged: FileHandle | undefined
 
-  private constructor(files: MachineFiles, record: CopyRecord) {
+  private constructor(files: MachineFiles, record: CopyRecord, onWrite: (write: DiskWrite) => void) {
+    this.#onWrite = onWrite
     this.record = record
     this.#files = files
     this.watch = new FileWatch(files)
@@ -62,8 +64,8 @@ export class OpenCopy {
    *
    * @param isKnownSound - Set if a QEMU has just used the disks, so that no qemu-nbd needs to show that they can be opened.
    */
-  static async open(files: MachineFiles, record: CopyRecord, isKnownSound = false): Promise<OpenCopy> {
-    const copy = new OpenCopy(files, record)
+  static async open(files: MachineFiles, record: CopyRecord, onWrite: (write: DiskWrite) => void, isKnownSound = false): Promise<OpenCopy> {
+    const copy = new OpenCopy(files, record, onWrite)
     try {
       await rm(`${copy.#path}.part`, { force: true })
       copy.#sizes.push(...(await Promise.all((await files.definedDisks()).map(sizeOfDisk))))
@@ -241,6 +243,7 @@ export class OpenCopy {
   }
 
   async #write({ bytes, disk, ...range }: DiskWrite): Promise<void> {
+    this.#onWrite({ disk, ...range })
     // The bytes are only lent.
     if (this.#backlog) return void this.#backlog.push({ disk, ...range, ...(bytes && { bytes: Buffer.from(bytes) }) })
     const client = this.#disks[disk]?.client

@@ -1,0 +1,63 @@
+// A move makes one copy of a machine the truth. Disks have no checksums of their own, so only the other copies can show that it is sound.
+import { sleep } from '@dwcp/base'
+import { DwcpError, type WorkloadId } from '@dwcp/interface'
+import { askToVerify } from '../durable/ask-to-verify.js'
+import { findingInWords } from '../durable/copy-types.js'
+import type { FleetCalls } from '../fleet/fleet-calls.js'
+import { disksError } from '../kinds/machines/boot-refusals.js'
+import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
+import { differenceOf, faultOf, usableOf } from '../kinds/machines/off-copies.js'
+import type { NodeContext, Runtime } from './runtime.js'
+
+export interface ComparisonParts extends Pick<NodeContext, 'clock' | 'options'>, Pick<Runtime, 'durable'> {
+  readonly calls: FleetCalls
+  readonly disks: FleetDisks
+}
+
+/** A replica that has just been replaced, or has yet to catch up, is compared at a later attempt. */
+const ATTEMPTS = { count: 5, pauseMs: 500 } as const
+
+/**
+ * Compares the disks of a durable machine that runs here with those of its replicas, and has bad ones replaced. A program needs none of
+ * this, since its target checks a digest of all that it runs.
+ *
+ * @throws `ERR_CORE_DATA_AT_RISK` unless the disks here and the remaining replicas are equal
+ */
+export async function compareRunning({ clock, durable, options }: ComparisonParts, id: WorkloadId, signal: AbortSignal): Promise<void> {
+  const life = durable.current
+  if (life?.stores.get(id)?.outlivesNode !== true) return
+  for (let attempt = 1; (life.keepers?.status(id)?.keepers.length ?? 0) > 1; attempt++) {
+    const findings = await life.checks.compare(id, [], signal)
+    const final = findings.find(({ node, outcome }) => node === options.id && outcome !== 'not verified')
+    const found = final ?? findings[0]
+    if (found === undefined) return
+    if (final !== undefined || attempt === ATTEMPTS.count)
+      throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${id} is not moved, because ${findingInWords(found)}`, {
+        details: { workloads: [id], ...(final && { reason: final.outcome }) },
+      })
+    await sleep(clock, ATTEMPTS.pauseMs, signal)
+  }
+}
+
+/**
+ * Does the same for one that is off. Its equal copies become old ones by the move.
+ *
+ * @throws `ERR_CORE_DISKS` if its newest disks are here, and are bad or differ from such a copy
+ */
+export async function compareOff({ calls, disks, durable, options }: ComparisonParts, id: WorkloadId, signal: AbortSignal): Promise<void> {
+  if (!disks.local.isResting(id)) return
+  const before = await disks.survey(id)
+  if (!before.newest.some(({ node }) => node === options.id)) return
+  const others = usableOf(before).filter(({ node }) => node !== options.id)
+  const checks = [(await durable.open()).checks.verify(id, signal), ...others.map(({ node }) => askToVerify(calls, node, id, signal))]
+  const unread = (await Promise.all(checks)).flat().find(({ outcome }) => outcome === 'not verified')
+  const known = await disks.survey(id)
+  const own = known.newest.find(({ node }) => node === options.id)
+  // The move names a missing file by itself.
+  if (own === undefined || own.isIncomplete) return
+  const fault = faultOf(own, known)
+  const difference = differenceOf(known)?.concat(': start it with --force-disks on the node whose copy you trust')
+  const doubt = difference ?? (unread && others.length > 0 ? findingInWords(unread) : undefined)
+  const reason = fault === undefined ? doubt : `its disks on ${options.id} are bad: ${fault}`
+  if (reason !== undefined) throw disksError(id, `${id} is not moved, because ${reason}`, options.id)
+}

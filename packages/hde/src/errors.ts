@@ -7,6 +7,7 @@ import { DwcpError, isDwcpError } from '@dwcp/interface'
  * - `ERR_HDE_LIMIT`: a frame, a chunk or a region exceeds a limit.
  * - `ERR_HDE_VERSION`: a frame has a format version that this build does not support.
  * - `ERR_HDE_STATE`: an encoder or decoder that is closed, busy or broken was used.
+ * - `ERR_HDE_SOURCE_CHANGED`: a file was written to while it was in use.
  * - `ERR_HDE_STORE_FULL`: an object does not fit into a baseline store beside the objects in use.
  * - `ERR_HDE_STORE_DAMAGED`: a baseline store read damaged bytes, and dropped the objects that they belong to.
  * - `ERR_HDE_STORE_LOCKED`: another process has the directory of a baseline store.
@@ -20,6 +21,7 @@ export type HdeErrorCode =
   | 'ERR_HDE_LIMIT'
   | 'ERR_HDE_VERSION'
   | 'ERR_HDE_STATE'
+  | 'ERR_HDE_SOURCE_CHANGED'
   | 'ERR_HDE_STORE_FULL'
   | 'ERR_HDE_STORE_DAMAGED'
   | 'ERR_HDE_STORE_LOCKED'
@@ -41,6 +43,11 @@ export async function unlessCorrupt<Result>(message: string, decode: () => Promi
 export function unsupportedVersion(what: string, version: number, spoken: number): DwcpError<HdeErrorCode> {
   const text = `unsupported format version ${version} of ${what}: this side supports up to ${spoken}. Update the older side`
   return new DwcpError('ERR_HDE_VERSION', text, { details: { version, spoken: [spoken] } })
+}
+
+export function sourceChanged(path: string): DwcpError<HdeErrorCode> {
+  const text = `${path} changed while it was read: open it again once nobody writes to it, or use a copy or a snapshot of it`
+  return new DwcpError('ERR_HDE_SOURCE_CHANGED', text, { details: { path }, retryable: true })
 }
 
 export function limitExceeded(what: string, value: number, limit: number, remedy: string): DwcpError<HdeErrorCode> {

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, open, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, open, rename, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { baseLength, fileBase, findEnd } from './base.ts'
+import { createDeltaEncoder } from './encoder.ts'
 
 let folder: string
 beforeAll(async () => {
@@ -35,4 +36,28 @@ test.skipIf(process.geteuid?.() !== 0)('a block device has the length that the k
 test('what cannot be read at any offset is refused', async () => {
   await expect(fileBase(folder)).rejects.toThrow(TypeError)
   await expect(fileBase('/dev/null')).rejects.toThrow(TypeError)
+})
+
+test.each([
+  ['overwritten', 'r+'],
+  ['made longer', 'a'],
+])('a file that is %s after it was opened gives no delta', async (name, flag) => {
+  const path = join(folder, name)
+  await writeFile(path, 'the first version')
+  await utimes(path, 1, 1)
+  await using file = await fileBase(path)
+  await writeFile(path, 'THE', { flag })
+  const encode = async (): Promise<void> => {
+    for await (const _ of createDeltaEncoder().encode(file));
+  }
+  await expect(encode()).rejects.toMatchObject({ code: 'ERR_HDE_SOURCE_CHANGED', details: { path } })
+})
+
+test('a file that is replaced by another is still read as it was', async () => {
+  const path = join(folder, 'replaced')
+  await writeFile(path, 'first')
+  await using file = await fileBase(path)
+  await writeFile(`${path}.new`, 'second')
+  await rename(`${path}.new`, path)
+  expect(Buffer.from(await file.read(0, 5)).toString()).toBe('first')
 })

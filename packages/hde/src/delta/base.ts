@@ -5,10 +5,11 @@ import type { Digest } from '@dwcp/interface'
 import { allocateBytes } from '@dwcp/native-rdma/delta'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { checkBase, checkLength } from '../arguments.js'
+import { sourceChanged } from '../errors.js'
 
 /**
  * Content that can be read at any offset: a base that both sides have, or an object to be encoded. It must not change while it is in
- * use. If it does, decoding fails because a digest does not match; it never returns wrong bytes.
+ * use. Digests find a base that has changed, but not an object, so `read` of your own content has to throw then.
  *
  * @public
  */
@@ -37,15 +38,25 @@ export function bytesBase(bytes: Uint8Array): DeltaBase {
 /**
  * Opens a file or a block device of any size as a base. Its disposal closes the file.
  *
+ * After each read, the size and the modification time of a file are compared with those at this call. A block device has neither, and
+ * writes through a memory map, or within one tick of the file system's clock of this call, can leave both as they are.
+ *
  * @throws errors of opening the file; `TypeError` for a pipe, a terminal or a directory. `read` throws `RangeError` if the file has become
- * shorter.
+ * shorter, and `ERR_HDE_SOURCE_CHANGED` after any other write.
  * @public
  */
 export async function fileBase(path: string): Promise<DeltaBase> {
   const file = await open(path, 'r')
+  const opened = await disposeOnError(file, () => file.stat())
   return {
     lengthBytes: await disposeOnError(file, () => baseLength(file, path)),
-    read: (offset, length) => readExactly(file, path, offset, length),
+    async read(offset, length) {
+      const bytes = await readExactly(file, path, offset, length)
+      // The change time is left out, since it also moves when the file is linked, renamed or replaced, which leaves its bytes alone.
+      const now = opened.isFile() ? await file.stat() : opened
+      if (now.size !== opened.size || now.mtimeMs !== opened.mtimeMs) throw sourceChanged(path)
+      return bytes
+    },
     [Symbol.asyncDispose]: () => file.close(),
   }
 }

@@ -2,7 +2,7 @@ import { corrupt } from '../errors.js'
 import { msgpackOfNode, nodeOfMsgpack } from './msgpack.js'
 import { type Node, Opaque } from './tree.js'
 import { MAX_DEPTH } from './value-columns.js'
-import { type ChangeValue, type JsonValue, jsonOfNode, nodeOfJson, nodeOfValue, valueOfNode } from './values.js'
+import { type ChangeValue, type JsonValue, jsonOfNode, nodeOfJson, nodeOfValue, textOfJson, valueOfNode } from './values.js'
 
 /** A form of documents: how they are converted to nodes and back. */
 export interface Form<Document> {
@@ -17,7 +17,7 @@ export interface Form<Document> {
 
 export const JSON_VALUES: Form<JsonValue> = {
   code: 0,
-  nodeOf: (document) => nodeOfJson(document, MAX_DEPTH) ?? new Opaque(Buffer.from(JSON.stringify(document))),
+  nodeOf: (document) => nodeOfJson(document, MAX_DEPTH) ?? new Opaque(Buffer.from(textOfJson(document))),
   documentOf: (node) => (node instanceof Opaque ? parseJson(node.bytes) : jsonOfNode(node)),
   canonical: (documents) => Buffer.from(JSON.stringify(documents)),
 }

@@ -35,7 +35,7 @@ export function nodeOfValue(value: ChangeValue, depth: number): Node {
   if (depth === 0) throw new RangeError('a change that is nested too deeply')
   const items: Node[] = []
   // The recursion ends because each call lowers the depth by one.
-  for (const member of Object.values<ChangeValue>(value)) items.push(nodeOfValue(member, depth - 1))
+  for (const member of membersOf<ChangeValue>(value)) items.push(nodeOfValue(member, depth - 1))
   return Array.isArray(value) ? new ArrayNode(items) : new MapNode(Object.keys(value), items)
 }
 
@@ -69,7 +69,7 @@ export function nodeOfJson(value: JsonValue, depth: number): Node | undefined {
   const keys = Array.isArray(value) ? undefined : Object.keys(value)
   const items: Node[] = []
   // The recursion ends because each call lowers the depth by one.
-  for (const member of Object.values<JsonValue>(value)) {
+  for (const member of membersOf<JsonValue>(value)) {
     const item = nodeOfJson(member, depth - 1)
     if (item === undefined) return undefined
     items.push(item)
@@ -77,9 +77,32 @@ export function nodeOfJson(value: JsonValue, depth: number): Node | undefined {
   return keys === undefined ? new ArrayNode(items) : new MapNode(keys, items)
 }
 
+/** The text of a JSON value of any depth. @throws `TypeError` for an object that the text would not hold. */
+export function textOfJson(value: JsonValue): string {
+  return JSON.stringify(value, function (this: Readonly<Record<string, unknown>>, key: string, converted: unknown) {
+    const given = this[key]
+    if (typeof given === 'object' && given !== null && !Array.isArray(given)) requirePlain(given)
+    return converted
+  })
+}
+
 export function jsonOfNode(node: Node): JsonValue {
   if (node instanceof ArrayNode) return node.items.map(jsonOfNode)
   if (node instanceof MapNode) return Object.fromEntries(node.keys.map((key, index) => [key, jsonOfNode(node.items[index] ?? null)]))
   if (node === null || typeof node === 'string' || typeof node === 'number' || typeof node === 'boolean') return node
   throw corrupt('a value that JSON does not have')
+}
+
+/** An array is given as it is, so that a hole in it is seen as `undefined`, and does not shift the items after it. */
+function membersOf<Member>(value: readonly Member[] | { readonly [key: string]: Member }): readonly Member[] {
+  if (Array.isArray(value)) return value
+  requirePlain(value)
+  return Object.values<Member>(value)
+}
+
+/** The keys of any other object, such as a `Date` or a `Map`, need not hold its content. One from another realm is plain too. */
+function requirePlain(value: object): void {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null) return
+  throw new TypeError(`a ${value.constructor.name} would lose its content: convert it to text, a number, an array or a plain object`)
 }

@@ -95,6 +95,21 @@ test('a Readable can be sent, and a Writable gets all of it and is ended', async
   expect(sink.writableFinished).toBe(true)
 })
 
+async function* generated(): AsyncGenerator<Uint8Array> {
+  yield Uint8Array.of(1)
+}
+
+test.for<[string, () => SendSource]>([
+  ['Readable', () => Readable.from(generated())],
+  ['web stream', () => ({ stream: new Blob(['a']).stream() })],
+  ['generator', generated],
+])('a %s that was sent already is refused, and does not arrive as an empty object', async ([, make]) => {
+  const { a, b } = await pairThroughProxy()
+  const source = make()
+  await Promise.all([a.send(source), firstOf(b).then((transfer) => transfer.saveTo(new PassThrough().resume()))])
+  await expect(async () => a.send(source)).rejects.toThrow('has been read already')
+})
+
 test('a Readable that yields text is refused', async () => {
   const [sent, saved] = await carry(Readable.from([BYTES]).setEncoding('hex'), { write: () => undefined })
   expect(sent).toMatchObject({ reason: expect.any(TypeError) })

@@ -3,7 +3,7 @@ import type { ObjectProgress } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { FRAME, type Frame } from '../protocol/frame.js'
 import { encodeEndFrame, type WindowUpdate } from '../protocol/frame-bodies.js'
-import type { StreamSource } from '../storage/sources.js'
+import { iteratorOf, type StreamSource } from '../storage/sources.js'
 import type { Stream } from '../streams/stream.js'
 import { Outgoing } from './outgoing-object.js'
 import { CHUNK_COST_BYTES, type OutgoingEnvironment } from './send-window.js'
@@ -29,7 +29,7 @@ export class OutgoingStream extends Outgoing {
   constructor(id: number, source: StreamSource, environment: OutgoingEnvironment) {
     super(id, environment)
     this.#lengthBytes = source.lengthBytes
-    this.#source = source.stream[Symbol.asyncIterator]()
+    this.#source = iteratorOf(source)
   }
 
   get backlogBytes(): number {

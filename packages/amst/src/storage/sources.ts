@@ -1,5 +1,6 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
+import { isErrored, isReadable, Readable } from 'node:stream'
 import { isUint8Array } from 'node:util/types'
 import { checkIterable, checkObject, disposeOnError, readInto, system, wrongType } from '@dwcp/base'
 import type { ByteSource } from '@dwcp/interface'
@@ -29,12 +30,33 @@ export type SendSource = ByteSource | BlockSource | AsyncIterable<Uint8Array>
 /** Bytes that can be read only once, in order. */
 export type StreamSource = Exclude<ByteSource, Uint8Array>
 
+/** The iterators that a transfer has read from. Unlike a stream, a generator does not say that it has nothing left. */
+const usedIterators = new WeakSet<object>()
+
 /** @throws TypeError */
 export function checkSource(source: SendSource): void {
   if (isUint8Array(source)) return
   if (typeof source !== 'object' || source === null) throw wrongType('source', 'a Uint8Array, a stream or a block source', source)
-  if (isBlockSource(source)) checkObject('source', source, 'read')
-  else checkIterable('source', 'stream' in source ? source.stream : source)
+  if (isBlockSource(source)) return checkObject('source', source, 'read')
+  const stream = 'stream' in source ? source.stream : source
+  checkIterable('source', stream)
+  if (isConsumed(stream)) throw new TypeError('the source has been read already, and would arrive without its bytes: open it again')
+}
+
+/** Begins to read a stream. If it is its own iterator, no later transfer takes it. */
+export function iteratorOf({ stream }: StreamSource): AsyncIterator<Uint8Array> {
+  const iterator = stream[Symbol.asyncIterator]()
+  usedIterators.add(iterator)
+  return iterator
+}
+
+/** A stream that has failed is left to tell its own error. */
+function isConsumed(stream: AsyncIterable<Uint8Array>): boolean {
+  if (stream instanceof Readable) return stream.readableEnded && stream.readableDidRead
+  if (!(stream instanceof ReadableStream)) return usedIterators.has(stream)
+  // Node's own checks also take web streams, though its types do not say so.
+  const web = stream as unknown as Readable
+  return Readable.isDisturbed(web) && !isReadable(web) && !isErrored(web)
 }
 
 /** Turns any source into one of the two kinds that the session handles. */

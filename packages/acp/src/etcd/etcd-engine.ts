@@ -67,7 +67,8 @@ export class EtcdEngine extends Engine {
   }
 
   watch(selection: Selection, from: number | undefined, _roles: readonly string[], signal?: AbortSignal): AsyncIterable<KvChanges> {
-    const place = { endpoints: this.#endpoints, keys: this.#keys, clock: this.#clock }
+    const read = (request: Message): Promise<Message> => this.#ask('/v3/kv/range', request, 'none', signal)
+    const place = { endpoints: this.#endpoints, keys: this.#keys, clock: this.#clock, read }
     return watch(place, selection, from === undefined ? { latest: this.#revision } : { revision: from }, this.either(signal))
   }
 
@@ -126,8 +127,12 @@ export class EtcdEngine extends Engine {
   }
 
   async #ask(path: string, request: Message, effect: Effect, signal: AbortSignal | undefined): Promise<Message> {
+    const before = this.#revision
     const answer = await this.#endpoints.ask(path, request, effect, this.either(signal))
-    this.#revision = Math.max(this.#revision, revisionIn(answer))
+    const revision = revisionIn(answer)
+    // Such an answer has all that was written before the request, so only a restore of etcd makes it older.
+    const isLinearizable = path === '/v3/kv/txn' || (path === '/v3/kv/range' && request['serializable'] !== true)
+    this.#revision = isLinearizable && revision < before ? revision : Math.max(this.#revision, revision)
     return answer
   }
 }

@@ -137,13 +137,18 @@ export class KvRecords extends LocalRecords {
   }
 
   async #load(): Promise<void> {
+    const before = new Map(this.#records)
     const found: KvEntry[] = []
     const entries = entriesIn(this.#kv, this.#keys.all)
     let step = await entries.next()
     for (; !step.done; step = await entries.next()) found.push(step.value)
     const present = new Set(found.map(({ key }) => key))
-    for (const [workload, { revision }] of this.#records)
-      if (revision <= step.value && !present.has(this.#keys.workload(workload))) this.#forget(workload)
+    for (const [workload, known] of this.#records) {
+      // What was known before the read yields to it whatever its revision, since a restore of an etcd takes the revisions back.
+      if (known.revision > step.value && known !== before.get(workload)) continue
+      if (present.has(this.#keys.workload(workload))) this.#records.set(workload, { ...known, revision: 0 })
+      else this.#forget(workload)
+    }
     found.sort((one, other) => one.revision - other.revision)
     for (const entry of found) this.#take(entry)
     this.#revision = step.value

@@ -1,7 +1,7 @@
 // Starts real etcd members on loopback, each with its own directory.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { reservePort } from '@dwcp/sim'
@@ -22,6 +22,8 @@ export interface EtcdServer extends AsyncDisposable {
   /** Adds a member without a vote. Resolves to its endpoint. */
   addLearner(): Promise<string>
   signal(member: number, signal: NodeJS.Signals): void
+  /** Copies the data of the only member. The result restarts it with that copy. */
+  save(): Promise<() => Promise<void>>
 }
 
 /** Resolves when all members answer. */
@@ -40,6 +42,14 @@ export async function startEtcd(amount: number, flags: readonly string[] = [], s
     return spawn('etcd', [...place, ...addresses, ...group, ...flags], { stdio: ['ignore', 'ignore', 'pipe'] })
   }
   const processes = members.map((member) => start(member, ['--initial-cluster', cluster]))
+  const killAll = async (): Promise<void> => {
+    for (const child of processes) {
+      if (child.exitCode !== null || child.signalCode !== null) continue
+      const ended = once(child, 'exit')
+      child.kill('SIGKILL')
+      await ended
+    }
+  }
   await Promise.all(processes.map(ready))
   return {
     endpoints: members.map(({ client }) => client),
@@ -60,13 +70,21 @@ export async function startEtcd(amount: number, flags: readonly string[] = [], s
       return client
     },
     signal: (member, signal) => void processes[member]?.kill(signal),
-    async [Symbol.asyncDispose]() {
-      for (const child of processes) {
-        if (child.exitCode !== null || child.signalCode !== null) continue
-        const ended = once(child, 'exit')
-        child.kill('SIGKILL')
-        await ended
+    async save() {
+      const data = join(directory, 'm0')
+      const saved = join(directory, 'saved')
+      const restart = async (from: string, to: string): Promise<void> => {
+        await killAll()
+        await rm(to, { recursive: true, force: true })
+        await cp(from, to, { recursive: true })
+        processes.push(...members.map((member) => start(member, ['--initial-cluster', cluster])))
+        await Promise.all(processes.slice(-1).map(ready))
       }
+      await restart(data, saved)
+      return () => restart(saved, data)
+    },
+    async [Symbol.asyncDispose]() {
+      await killAll()
       await rm(directory, { recursive: true })
     },
   }

@@ -25,6 +25,8 @@ export interface GroupSettings {
   readonly join?: string | undefined
   /** For each group of this node that has grown, a member that was added. The node never begins that group again without it. */
   readonly added?: readonly { readonly cluster: string; readonly member: NodeId }[] | undefined
+  /** The names of the groups that have begun with this node as a first member. It never begins one of them again. */
+  readonly begun?: readonly string[] | undefined
 }
 
 /** A token's right to one place in the group. */
@@ -42,6 +44,7 @@ const SETTINGS_RECORD: RecordKind<GroupSettings> = {
     members: v.optional(v.array(Name)),
     join: v.optional(v.string()),
     added: v.optional(v.array(v.object({ cluster: v.string(), member: v.string() }))),
+    begun: v.optional(v.array(v.string())),
   }),
 }
 const INVITATIONS_RECORD: RecordKind<GroupInvitation[]> = {

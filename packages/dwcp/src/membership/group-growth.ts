@@ -1,5 +1,5 @@
 // A group begins when all its first members agree, so those cannot tell a first start from the loss of all their data. The identity outlives
-// the data directory, and remembers that there are other members.
+// the data directory, and remembers that the group has begun, and that there are other members.
 
 import type { Group } from '@dwcp/acp'
 import { untilRoom } from '@dwcp/base'
@@ -20,6 +20,22 @@ interface GrowthParts {
 export function knowsOfGrowth(directory: string, cluster: string, firstMembers: readonly NodeId[]): boolean {
   const { added = [] } = readGroupSettings(directory)
   return added.some((one) => one.cluster === cluster && !firstMembers.includes(one.member))
+}
+
+/** Whether the identity knows that this group has begun. */
+export const knowsOfBeginning = (directory: string, cluster: string): boolean =>
+  readGroupSettings(directory).begun?.includes(cluster) === true
+
+/** Notes in the identity that the group has begun, once it has `decided` something. It never rejects. */
+export async function noteBeginning(decided: Promise<void>, { cluster, directory, logger, signal }: GrowthParts): Promise<void> {
+  const warn = (error: unknown): void => logger.warn({ directory, error }, 'the identity cannot note that its group has begun')
+  const note = (): Promise<void> => updateGroupSettings(directory, { begun: [...(readGroupSettings(directory).begun ?? []), cluster] })
+  try {
+    await decided
+    await untilRoom(note, { signal, onFull: warn })
+  } catch (error) {
+    if (!signal.aborted) warn(error)
+  }
 }
 
 /** Notes in the identity when the group has a member that was added. Resolves then, or when the group closes. It never rejects. */

@@ -15,7 +15,7 @@ import {
 } from '@dwcp/interface'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { RETRY_MS } from '../limits.js'
-import { knowsOfGrowth, noteGrowth } from '../membership/group-growth.js'
+import { knowsOfBeginning, knowsOfGrowth, noteBeginning, noteGrowth } from '../membership/group-growth.js'
 import { membersOf } from '../membership/group-members.js'
 import { endLostWorkloads } from '../workloads/group-recovery.js'
 
@@ -77,12 +77,16 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
   const { logger } = place
   const cluster = clusterOf(options)
   const hasGrown = directory !== undefined && knowsOfGrowth(directory, cluster, options.members)
+  const hasBegun = directory !== undefined && knowsOfBeginning(directory, cluster)
+  const isAlone = !hasGrown && options.members.length === 1 && options.members[0] === place.transport.self
+  const waitsForOthers = hasGrown || (hasBegun && !isAlone)
   const storage = await openWal(join(dataDirectory, 'consensus'))
   try {
+    if (hasBegun && isAlone && !storage.logs().some((log) => log.cluster === cluster)) throw lostGroupError(cluster, dataDirectory)
     // A survivor that waits to be added only brings its workloads along. If it began a log too, there would be two groups of one name.
     const { recoverFromCluster: _former, successorOf: _formerByOldName, ...waiting } = options
     const group = await joinGroup({
-      hasGrown,
+      hasGrown: waitsForOthers,
       ...(options.members.length === 0 ? waiting : options),
       operators: options.operators ?? authoritiesOf(tls),
       ...environment,
@@ -94,11 +98,13 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
     const ownership = ownershipOf(group, group.id, { ...ownershipOptions, clock: place.clock })
     const opened = kv.catch(() => undefined)
     const closing = new AbortController()
-    if (hasGrown && membersOf(group).length === 0) logger.warn({ cluster, dataDirectory }, WAITS_FOR_OTHERS)
+    if (waitsForOthers && membersOf(group).length === 0) logger.warn({ cluster, dataDirectory }, WAITS_FOR_OTHERS)
     const growth = { cluster, firstMembers: options.members, logger, signal: closing.signal }
     const noted = directory === undefined || hasGrown ? undefined : noteGrowth(group, { ...growth, directory })
     const recovered = reportRestart(ownership, place, closing.signal)
     recovered.catch(() => undefined)
+    const isFirst = directory !== undefined && !hasBegun && options.members.includes(group.id)
+    const begun = isFirst ? noteBeginning(recovered, { ...growth, directory }) : undefined
     const requireMember = (node: NodeId): void => {
       if (membersOf(group).includes(node)) return
       const message = `only members of one group exchange workloads and commands, and "${node}" is not in that of "${group.id}": use a member, or add it first`
@@ -114,7 +120,7 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
         closing.abort(new DwcpError('ERR_CORE_CLOSED', 'this node is closing'))
         // The group is closed first, so that calls that still wait for the store are rejected.
         await group.close()
-        await noted
+        await Promise.all([noted, begun])
         await (await opened)?.close()
         await storage.close()
       },
@@ -136,6 +142,11 @@ export async function reportEvidence(group: Group, sink: EvidenceSink): Promise<
       sink.report({ accused: member, kind: `pbft-${kind}`, items: [] })
     }
   }
+}
+
+function lostGroupError(cluster: string, dataDirectory: string): DwcpError {
+  const message = `this node was the only member of the group "${cluster}", whose data is not in ${dataDirectory}: put that directory back. Or begin an empty group with a new name in --cluster, and restore a backup`
+  return new DwcpError('ERR_CORE_STORED_WORKLOAD', message, { details: { cluster } })
 }
 
 function authoritiesOf(tls: GroupPlace['tls']): readonly string[] {

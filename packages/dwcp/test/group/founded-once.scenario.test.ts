@@ -1,6 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rename, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { readGroupSettings } from '@dwcp/security'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import {
@@ -18,8 +19,8 @@ import {
 const WAIT = { timeout: 60_000 }
 const LONG = { timeout: 180_000 }
 
-/** A group with TLS that "a" has begun alone, and to which it has added "b" and "c". */
-async function openCluster() {
+/** The identities and directories of "a", "b" and "c". */
+async function openHosts() {
   const home = await mkdtemp(join(tmpdir(), 'dwcp-once-'))
   onTestFinished(() => rm(home, { recursive: true, force: true }))
   const identityOf = (id: string): string => join(home, `${id}.identity`)
@@ -46,6 +47,15 @@ async function openCluster() {
     onTestFinished(() => node.close())
     return node
   }
+  const wipe = (id: string): Promise<void> => rm(join(home, id), { recursive: true })
+  const revoke = (id: string): Promise<unknown> => revokeMember(identityOf('a'), id)
+  const hasBegun = (id: string): Promise<void> => expect.poll(() => readGroupSettings(identityOf(id)).begun, WAIT).toBeDefined()
+  return { home, start, wipe, revoke, hasBegun }
+}
+
+/** A group with TLS that "a" has begun alone, and to which it has added "b" and "c". */
+async function openCluster() {
+  const { start, wipe, revoke } = await openHosts()
   const a = await start('a')
   await (await a.kv).put('colour', 'red')
   const [b, c] = await Promise.all([start('b'), start('c')])
@@ -54,8 +64,6 @@ async function openCluster() {
     await expect.poll(() => node.group.status().members, WAIT).toMatchObject({ incoming: { length: 3 }, outgoing: [] })
     await expect.poll(() => node.fleet.nodes(), WAIT).toHaveLength(3)
   }
-  const wipe = (id: string): Promise<void> => rm(join(home, id), { recursive: true })
-  const revoke = (id: string): Promise<unknown> => revokeMember(identityOf('a'), id)
   return { a, b, c, start, wipe, revoke }
 }
 
@@ -77,6 +85,39 @@ test('the first host begins no second group when it has lost its data, and votes
   await expect.poll(() => back.group.logEnd?.(), WAIT).toBeDefined()
   await second.close()
   await (await back.kv).put('shape', 'round')
+})
+
+test('the only member does not begin empty when its data is missing, except under a new name', LONG, async () => {
+  const { hasBegun, home, start, wipe } = await openHosts()
+  const first = await start('a')
+  await (await first.kv).put('colour', 'red')
+  await hasBegun('a')
+  await first.close()
+  await rename(join(home, 'a'), join(home, 'unmounted'))
+  // The second start finds a directory, but still no log.
+  for (const protocol of ['auto', 'raft'] as const) await expect(start('a', { protocol })).rejects.toThrow(/only member.*--cluster/)
+  const next = await start('a', { cluster: 'next' })
+  expect(await (await next.kv).get('colour')).toBeUndefined()
+  await next.close()
+  await wipe('a')
+  await rename(join(home, 'unmounted'), join(home, 'a'))
+  expect(await (await (await start('a')).kv).get('colour')).toBeDefined()
+})
+
+test('a first member that has lost its data catches up, and all of them do not begin their group again', LONG, async () => {
+  const { hasBegun, start, wipe } = await openHosts()
+  const members = ['a', 'b', 'c'] as const
+  const startAll = (): Promise<DwcpNode[]> => Promise.all(members.map((id) => start(id, { members })))
+  const first = await startAll()
+  await (await first[0]?.kv)?.put('colour', 'red')
+  for (const id of members) await hasBegun(id)
+  await Promise.all(first.map((node) => node.close()))
+  await wipe('c')
+  const second = await startAll()
+  expect(await (await second[2]?.kv)?.get('colour')).toBeDefined()
+  await Promise.all(second.map((node) => node.close()))
+  for (const id of members) await wipe(id)
+  for (const node of await startAll()) expect(node.group.status().members.incoming).toEqual([])
 })
 
 test.each(['recovered', 'begun under a new name'])('a revoked majority stops for good where the group was %s', LONG, async (how) => {

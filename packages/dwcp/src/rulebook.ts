@@ -155,6 +155,11 @@ export class Rulebook implements NodeRules {
     await unlessAborted(this.#closing, Promise.resolve(this.#rules?.refresh(name, signal)))
   }
 
+  /** Whether the rules know which machines have had disks. Otherwise each node knows only of its own. */
+  get marksDisks(): boolean {
+    return this.#rules?.hadDisks !== undefined
+  }
+
   readonly tenant: NodeRules['tenant'] = (name) => this.#rules?.tenant(name)
   readonly whyNotOn: NodeRules['whyNotOn'] = (workload, node) => this.#rules?.whyNotOn(workload, node)
   readonly specOf: NonNullable<NodeRules['specOf']> = (workload) => this.#rules?.specOf?.(workload)

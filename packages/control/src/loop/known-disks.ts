@@ -1,5 +1,5 @@
 // A wiped host withdraws its disks as if they had been deleted, and the group's log does not say that a name was a machine's. So the store
-// marks each machine whose disks matter, because it is durable or in a backup. Only an order to give them up takes the mark away.
+// marks each machine that has had disks. Only an order to give them up takes the mark away.
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { deleteLive, isAtRevision, LIVE, NEW_VERSION, putLive, type Store } from '../store/store.js'
@@ -20,8 +20,8 @@ export const hadDisks = (store: Store, name: string): boolean => store.get(MARKS
 export const markedMachines = (store: Store): readonly string[] => store.under(MARKS).map(([name]) => name)
 
 /** Marks the chosen ones of the machines that have disks. */
-export function markDisks({ node, store }: DiskParts, isChosen: (name: string) => boolean): Promise<void> {
-  const due = node.backups.machines.list().filter(({ id, sizeBytes }) => sizeBytes !== 0 && !hadDisks(store, id) && isChosen(id))
+export function markDisks({ node, store }: DiskParts, isChosen: (name: string, home: string) => boolean): Promise<void> {
+  const due = node.backups.machines.list().filter((one) => one.sizeBytes !== 0 && !hadDisks(store, one.id) && isChosen(one.id, one.node))
   return write(
     store,
     due.map(({ id }) => putLive(MARKS + id, true)),
@@ -50,7 +50,12 @@ export async function giveUpDisks(store: Store, name: string, disks: readonly st
   }
 }
 
-/** Marks the durable machines, and forgets a machine whose name a program has taken. */
+/** Each node marks the disks that it has. The leader's news of them may be older than their deletion, and would mark them again. */
+export async function markOwnDisks(parts: DiskParts): Promise<void> {
+  if (parts.store.revision >= 0) await markDisks(parts, (_name, home) => home === parts.node.id)
+}
+
+/** Marks the durable machines, which a node of 3.4.0 leaves to the leader, and forgets a machine whose name a program has taken. */
 export async function tendMarks(parts: DiskParts): Promise<void> {
   const { node, store } = parts
   await markDisks(parts, (name) => node.ownership.known(name)?.keepers !== undefined)

@@ -117,7 +117,8 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
     backup !== undefined && backup.damage === undefined && 'a restore verifies that backup, and names an earlier one if it is damaged'
   const left = [copies, backupInWords(name, backup), unread].filter(Boolean).join('; ')
   const { ended, owner } = node.ownership.known(name) ?? { ended: '' }
-  const remount = ended === undefined ? `put its files back and restart ${owner}, ` : ''
+  const isMissing = ended === undefined || (owner !== undefined && copies === undefined && hadDisks(store, name) && isAlive(node, owner))
+  const remount = isMissing ? `put its files back and restart ${owner}, ` : ''
   const inPlace = (machine ?? program ?? copies) === undefined && ended !== undefined ? '' : ' --in-place'
   // A tenant is not told where the cluster keeps its backups.
   const from = (place: string): string => (name.includes('/') ? '' : ` --from '${place.replaceAll("'", "'\\''")}'`)

@@ -10,7 +10,7 @@ import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { isBeforeMigrations, programsSince } from './going-back.js'
 import { followInlineSpecs } from './inline-orders.js'
-import { forgetDisks, givenUpDisks, giveUpDisks, hadDisks, tendMarks } from './known-disks.js'
+import { forgetDisks, givenUpDisks, giveUpDisks, hadDisks, markOwnDisks, tendMarks } from './known-disks.js'
 import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
@@ -60,6 +60,8 @@ export class Member {
       repeat(() => this.#replaceVoter()),
       repeat(() => this.#tendImages()),
       repeat(() => this.#noteLosses()),
+      // A pause of the loop stops no start by hand.
+      rounds.repeat(TICK_MS, () => markOwnDisks(this.#parts)),
       repeat(followInlineSpecs(this.#parts)),
     ])
   }
@@ -226,7 +228,7 @@ export function nodeRules(parts: Parts): NodeRules {
     },
     lastBackupOf: (workload) => lastBackupOf(store, workload),
     hadDisks: (workload) => hadDisks(store, workload),
-    forgetDisks: (workload) => forgetDisks(store, [workload]),
+    forgetDisks: (workload) => store.sync(undefined).then(() => forgetDisks(store, [workload])),
     giveUpDisks: (workload, disks) => giveUpDisks(store, workload, disks).then(() => true),
     isGivenUp: (workload, disks) => givenUpDisks(store, workload).includes(disks),
     lostOf: (workload) => lostOf(parts, workload),

@@ -129,6 +129,11 @@ export class FleetView implements Disposable {
     return this.#ofOthers('disks').flatMap(([node, one]) => ('disks' in one ? [{ ...one.disks, node }] : []))
   }
 
+  /** The other nodes that have said what their hosts offer to machines, whether these are gone or not. */
+  machineHosts(): readonly NodeId[] {
+    return this.#ofOthers('traits').map(([node]) => node)
+  }
+
   /** The snapshots of this node, and those that the others have published, whether these are gone or not. */
   snapshots(): readonly (HeldSnapshots & { readonly node: NodeId })[] {
     const own = [...this.#parts.ownRecords('snapshots').values()].map((record) => [this.#self, record] as const)

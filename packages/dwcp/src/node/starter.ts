@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { LinkedAbort, messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { settingsOfStart } from '../durable/durable-start.js'
 import { Epoch, type RunRequest } from '../fleet/fleet-messages.js'
@@ -155,6 +155,7 @@ export class Starter {
     if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
     const start = async (): Promise<WorkloadStatus> => {
       signal?.throwIfAborted()
+      if (group !== undefined) await this.#requireNotLost(launch, signal)
       const driver = kinds.require(needs.kind)
       const settings = await settingsOfStart(launch, driver, group !== undefined)
       const hosts = launch.fields['isImage'] === true && { hosts: await possibleHosts(this.#parts.view, needs) }
@@ -181,6 +182,23 @@ export class Starter {
     return await names.claim(workload, group === undefined ? { asksFleet } : undefined, () =>
       queue.change(workload, start, { isRepeatable, signal: ending.signal }),
     )
+  }
+
+  /** A new start would pass for the lost workload, and its last copy would be deleted as a leftover. */
+  async #requireNotLost({ fields, hasDisks, isOff, workload }: Launch, signal: AbortSignal | undefined): Promise<void> {
+    const { closing, disks, ownership, rules, statuses } = this.#parts
+    if (isOff || fields['isCheckpoint'] === true) return
+    // The choice of disks decides about a machine that has had some, and knows the orders that give them up.
+    if (hasDisks && (fields['useDisks'] !== undefined || rules.hadDisks(workload) || disks.heardOf(workload).all.length > 0)) return
+    const isLost = (): boolean => statuses.lost(workload).length > 0
+    // This member may not have heard of a burial yet.
+    await unlessAborted(signal, ownership.current(workload))
+    if (!isLost()) return
+    await rules.sync(signal ?? closing)
+    if (!isLost()) return
+    const ways = `resume from a copy that is left (dwcp revive ${workload}), restore it, or give it up (dwcp end ${workload}) and start it again`
+    const message = `${workload} is lost, and this start would leave it empty: ${rules.describeLoss(workload) ?? ways}`
+    throw new DwcpError('ERR_CORE_WORKLOAD_LOST', message, { details: { workload, status: 'lost' } })
   }
 
   async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {

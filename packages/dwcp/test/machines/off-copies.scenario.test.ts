@@ -129,6 +129,8 @@ describe.skipIf(host.problem !== undefined)('a durable machine that is off', { t
     await damage(next, 'changed', true)
     expect(await findings(a.node, 'vm')).toEqual([k, next.node.id].sort().map((id) => `vm on ${id}: differs`))
     await expect.poll(() => copyProblems(a.node), SOON).toEqual([expect.stringContaining('nothing says which is right')])
+    await expect(start(a)).rejects.toThrow(/differ.*--force-disks/)
+    await expect(keeper.node.migrate('vm', next.node.id)).rejects.toThrow(/differ.*--force-disks/)
     await keeper.node.close()
     await isGone(next, k)
     expect((await listCopies(next.node)).copies.slice(0, 2)).toMatchObject([{ node: k, role: 'off', state: 'unknown' }, { role: 'equal' }])

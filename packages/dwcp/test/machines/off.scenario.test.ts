@@ -159,6 +159,28 @@ test('blank disks under a known name need a flag, also where only a copy is left
   expect([byteOf(a), byteOf(b)]).toEqual([1, 0])
 })
 
+test('without a group, a machine whose folder is missing gets blank disks only by an order', PATIENT, async () => {
+  const a = await openSite('a', { definition: { disks: [DISK] } })
+  await runAndWrite(a, 1)
+  await stop(a)
+  await a.node.close()
+  await rename(a.directory, join(a.definitions, 'unmounted'))
+  await a.restart()
+  await expect(start(a)).rejects.toMatchObject(refusal(/put its folder back and restart its node.*--blank-disks/))
+  await a.node.close()
+  await rename(join(a.definitions, 'unmounted'), a.directory)
+  await a.restart()
+  await start(a)
+  expect(byteOf(a)).toBe(1)
+  await stop(a)
+  await rm(a.directory, { recursive: true })
+  await start(a, { useDisks: 'blank' })
+  await stop(a)
+  await a.node.operations.call('delete-disks', { workload: 'vm' })
+  await start(a)
+  expect(byteOf(a)).toBe(0)
+})
+
 test('a directory that comes back from a backup does not count as the newest', PATIENT, async () => {
   const [a] = await twoSites()
   await runAndWrite(a, 1)

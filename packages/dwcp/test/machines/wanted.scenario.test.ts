@@ -1,5 +1,5 @@
 // Nodes and hosts are cut short at the steps of an order, and the next process goes on. The guest hears its power button.
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createQemuDriver } from '@dwcp/migration/qemu'
 import { politeArgs, politeFirmware } from '@dwcp/sim'
@@ -140,6 +140,25 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 180_000 }, ()
     await expect.poll(() => a.node.fleet.off(), SOON).toMatchObject([{ node: 'b', status: 'stopped' }])
     await expectNoProblem(a)
     expect(a.node.fleet.workloads()).toEqual([])
+  })
+
+  test('does not boot by itself without a group while a host that may have newer disks is silent', async () => {
+    const [a, b] = await twoSites()
+    await runAndWrite(a, 1)
+    await expect.poll(() => a.node.fleet.nodes().find(({ id }) => id === 'b')?.traits, SOON).toBeDefined()
+    await b.node.close()
+    await cut(a, (pid) => process.kill(pid, 'SIGKILL'))
+    await a.restart()
+    const problem = { message: expect.stringMatching(/^vm does not start by itself.* on b,.*dwcp start --machine vm/) }
+    await expect.poll(() => a.node.operations.call('status'), { timeout: 90_000 }).toMatchObject({ problems: expect.arrayContaining([expect.objectContaining(problem)]) })
+    expect(a.node.fleet.off()).toMatchObject([{ status: 'pending' }])
+    await start(a)
+    expect(byteOf(a)).toBe(1)
+
+    await cut(a, (pid) => process.kill(pid, 'SIGKILL'))
+    rmSync(join(a.directory, '../../ownership/addresses.json'))
+    await a.restart()
+    await reaches(a, 'running')
   })
 
   test('is stopped by the replica to which it fails over during its stop', async () => {

@@ -115,7 +115,11 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       await insist(run, `the start of ${workload.id}`, async () => {
         const typedOn = next ?? fleet.anyMember()
         next = undefined
-        return (workload.isServing = (await workload.start(typedOn)) || workload.owners().length > 0)
+        workload.isServing = (await workload.start(typedOn)) || workload.owners().length > 0
+        // The node of an earlier attempt may have been buried. That attempt has answered nobody.
+        const isLost = !workload.isServing && Object.values(workload.views()).some((view) => view?.status === 'lost')
+        if (isLost) await typedOn.dwcp(`end ${workload.id}`)
+        return workload.isServing
       })
     },
   },

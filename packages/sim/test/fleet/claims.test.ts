@@ -34,6 +34,8 @@ inGroup('a workload without a spec is lost, and keeps its last backups, until it
   await says(b, 'explain till', 0, 'its state is lost')
   await says(b, 'request till hello', 1, /ERR_CORE_WORKLOAD_LOST.*till was lost.*restore it or give it up/)
   await says(b, 'stop till', 1, 'till is lost')
+  for (const flags of ['', ' --durable', ' --durable --on n0', ' --durable --on auto'])
+    await says(b, `start kv --id cart${flags}`, 1, /ERR_CORE_WORKLOAD_LOST.*cart is lost.*dwcp end cart/)
   await says(a, 'backup run --to far --keep 1', 0, 'left out: the workload till, which is lost')
   await says(a, 'copies', 0, '(cluster)')
   await restart(fleet, a, b)
@@ -47,6 +49,7 @@ inGroup('a workload without a spec is lost, and keeps its last backups, until it
   await fleet.simulation.sleep(5000)
   await says(a, 'fleet --check', 0)
   expect(await unwanted()).toContain(first)
+  await says(a, 'start kv --id cart --durable', 0)
 })
 
 inGroup('a workload whose only copy is missing is lost until its files are back, or it is restored or ended', async (fleet, a, b, c) => {

@@ -116,6 +116,7 @@ inGroup(
     for (const id of ['revived', 'crashed', 'ended', 'anew']) await store(fleet, id, c)
     kill(c)
     await soon(fleet, () => says(a, 'cluster bury n2 --force', 0))
+    await says(a, 'end anew', 0, 'gives up the lost state')
     await a.call(async (node) => {
       await node.run(a.product.installed(KV_PATH) ?? {}, { id: 'anew', durable: { replicas: 0 } })
       // A restore that fails takes an epoch, and replaces nothing.

@@ -1,7 +1,7 @@
 // Which disks a machine boots. A wrong answer boots old data, so nothing here asks, waits or changes anything.
 import type { BootOrder, NodeId } from '@dwcp/interface'
 import type { NodeDisks } from '../../fleet/disk-records.js'
-import { faultOf, type KnownDisks, usableOf } from './off-copies.js'
+import { differenceOf, faultOf, type KnownDisks, usableOf } from './off-copies.js'
 
 /** All that the choice depends on. */
 export interface BootFacts extends KnownDisks {
@@ -9,7 +9,7 @@ export interface BootFacts extends KnownDisks {
   readonly isInGroup: boolean
   /** Whether the machine's definition has disks. */
   readonly hasDisks: boolean
-  /** Whether the group knows that it has had some. */
+  /** Whether it is known to have had some, which nobody has given up. */
   readonly hadDisks: boolean
   /** Whether a node is alive, and too old to say what disks it has. */
   readonly isOlder: (node: NodeId) => boolean
@@ -17,7 +17,7 @@ export interface BootFacts extends KnownDisks {
 
 /** Why a machine does not boot, and the node that this is about. */
 export type BootRefusal =
-  | { readonly why: 'lost' | 'only-copies' | 'ambiguous' }
+  | { readonly why: 'lost' | 'only-copies' | 'ambiguous' | 'differing' }
   | { readonly why: 'running' | 'silent' | 'last-silent' | 'has-own' | 'has-none'; readonly node: NodeId }
   | { readonly why: 'bad'; readonly node: NodeId; readonly fault: string }
   | { readonly why: 'elsewhere' | 'better-copy'; readonly node: NodeId; readonly named: NodeId }
@@ -41,6 +41,7 @@ function silentHeirOf(home: NodeDisks, { all, answers, grant, isInGroup }: BootF
 /** The node on which the machine boots without losing a write. It has none if it is new, and may begin anywhere. */
 export function chooseHome(facts: BootFacts, preferred: NodeId): { readonly node: NodeId | undefined } | BootRefusal {
   const { all, answers, grant, hadDisks, hasDisks, isOlder, newest } = facts
+  if (differenceOf(facts) !== undefined) return { why: 'differing' }
   const usable = usableOf(facts)
   const [best] = usable
   if (best !== undefined && !newest.includes(best)) return { node: (usable.find(({ node }) => node === preferred) ?? best).node }

@@ -3,7 +3,7 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { nameTaken } from '../../workloads/free-name.js'
 import type { BootRefusal } from './boot-choice.js'
-import { copiesInWords, type KnownDisks, usableOf } from './off-copies.js'
+import { copiesInWords, differenceOf, type KnownDisks, usableOf } from './off-copies.js'
 
 /** What the words are made of. */
 export interface DiskCase {
@@ -44,7 +44,13 @@ export function errorOf(refusal: BootRefusal, about: DiskCase): DwcpError {
       return refuse(`the disks of ${workload} on ${node} are bad: ${refusal.fault}. ${advice}`, node)
     }
     case 'lost':
-      return refuse(`no node has the disks of ${workload} any more: restore a backup, or start it with --blank-disks; ${backup}`)
+      return refuse(
+        `no node has the disks of ${workload} any more: put its folder back and restart its node, restore a backup, or start it with --blank-disks; ${backup}`,
+      )
+    case 'differing':
+      return refuse(
+        `${workload} is off, and ${differenceOf(known)}: start it with --force-disks on the node whose copy you trust, or restore a backup; ${backup}`,
+      )
     case 'only-copies': {
       const nodes = known.all.flatMap((one) => (one.sizeBytes > 0 ? [one.node] : [])).join(', ')
       return refuse(`no node has the newest disks of ${workload}; those on ${nodes} are a copy, or may be. ${remediesOf(about)}`)

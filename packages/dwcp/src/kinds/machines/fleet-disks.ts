@@ -31,7 +31,7 @@ interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'tabl
   /** Present on a member of a group. */
   readonly group: { readonly group: Group } | undefined
   readonly local: LocalDisks
-  readonly rules: Pick<Rulebook, 'declaredOf' | 'hadDisks' | 'isGivenUp' | 'lastBackupOf'>
+  readonly rules: Pick<Rulebook, 'declaredOf' | 'hadDisks' | 'marksDisks' | 'isGivenUp' | 'lastBackupOf'>
   readonly view: FleetView
   readonly calls: FleetCalls
 }
@@ -263,6 +263,9 @@ export class FleetDisks {
     const needs = this.local.needsOf(workload)
     if (home === undefined || needs === undefined || this.local.moving.has(workload)) return move(false)
     if (home.node !== this.#self) throw disksError(workload, `${workload} is off, and its newest disks are on ${home.node}`, home.node)
+    // After a move the other copies are old, so these disks would pass for the right ones.
+    const known = this.heardOf(workload)
+    if (differenceOf(known) !== undefined) throw errorOf({ why: 'differing' }, this.#caseOf(workload, known))
     this.local.moving.add(workload)
     try {
       await open({ workload, needs, fields: {}, isOff: true })
@@ -294,7 +297,8 @@ export class FleetDisks {
   #factsOf({ hasDisks = false, workload }: Pick<Launch, 'hasDisks' | 'workload'>, known: KnownDisks): BootFacts {
     const { group, rules, view } = this.#parts
     const isOlder = (node: NodeId): boolean => view.isAlive(node) && !view.supports(node, 'disks')
-    return { ...known, isInGroup: group !== undefined, hasDisks, hadDisks: rules.hadDisks(workload), isOlder }
+    const hadDisks = rules.marksDisks ? rules.hadDisks(workload) : this.local.marks.has(workload)
+    return { ...known, isInGroup: group !== undefined, hasDisks, hadDisks, isOlder }
   }
 
   #caseOf(workload: WorkloadId, known: KnownDisks): DiskCase {

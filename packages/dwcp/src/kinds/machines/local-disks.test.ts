@@ -1,5 +1,8 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { ManualClock } from '@dwcp/sim'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { type DiskParts, LocalDisks } from './local-disks.js'
 
 test('disks that get a new generation while a look is busy with others are not taken for an old copy', async () => {
@@ -15,10 +18,12 @@ test('disks that get a new generation while a look is busy with others are not t
     markAsCopy: async (id: string) => void marked.push(id),
   }
   const driver = { kind: 'qemu', disks }
+  const dataDirectory = await mkdtemp(join(tmpdir(), 'dwcp-disks-'))
+  onTestFinished(() => rm(dataDirectory, { recursive: true }))
   const clock = new ManualClock()
   const parts = {
     clock,
-    options: { id: 'a' },
+    options: { id: 'a', dataDirectory },
     kinds: { drivers: [driver], find: () => driver },
     table: new Set(),
     room: { needsOf: () => ({}) },
@@ -27,7 +32,7 @@ test('disks that get a new generation while a look is busy with others are not t
     changes: { follow: () => undefined },
     closing: new AbortController().signal,
   }
-  using local = new LocalDisks(parts as unknown as DiskParts, new Map() as never)
+  await using local = new LocalDisks(parts as unknown as DiskParts, new Map() as never)
   local.isOvertaken = ({ generation, id }) => id !== 'first' && generation < 2
   await local.readAll()
   await clock.advance(60_000)

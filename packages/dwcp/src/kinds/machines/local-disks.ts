@@ -29,12 +29,13 @@ import type { Room } from '../../fleet/room.js'
 import type { WorkloadTable } from '../../workloads/workload-table.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
+import { DiskMarks } from './disk-marks.js'
 import { afterMoves } from './snapshot-custody.js'
 import { type Note, noteText, parseNote } from './wanted-note.js'
 
 /** What the disks use of their node. */
 export interface DiskParts {
-  readonly options: { readonly id: NodeId }
+  readonly options: { readonly id: NodeId; readonly dataDirectory: string }
   readonly kinds: Kinds
   readonly room: Room
   readonly table: WorkloadTable
@@ -79,7 +80,7 @@ const FAULTS: readonly EndCause[] = ['failed', 'lost', 'not-started']
  * The disks on this node, as its drivers report them. A workload that is off has no owner, except while it moves: it is then opened as a
  * workload that never runs, so that the engine and the ownership protocol treat it as any other.
  */
-export class LocalDisks implements Disposable {
+export class LocalDisks implements AsyncDisposable {
   /** Tells that a record has changed. */
   readonly changes: Broadcast<WorkloadId> = new Broadcast()
   /** The workloads that an order has opened for a move. */
@@ -92,6 +93,7 @@ export class LocalDisks implements Disposable {
   isOvertaken: (record: DiskRecord) => boolean = () => false
   /** Undefined until the node has looked at a workload that it has found at its start. */
   shownOf: (workload: WorkloadId) => ShownState | undefined = () => undefined
+  readonly marks: DiskMarks
   readonly #parts: DiskParts
   readonly #entries = new Map<WorkloadId, Entry>()
   readonly #reads = new SerialQueue()
@@ -102,6 +104,7 @@ export class LocalDisks implements Disposable {
 
   constructor(parts: DiskParts, published: OwnedMap<unknown>) {
     this.#parts = parts
+    this.marks = new DiskMarks(parts.options.dataDirectory)
     this.#unread = [...published.entries()].flatMap(({ owner, value }) =>
       owner === parts.options.id && v.is(Published, value) && !parts.kinds.find(value.disks.kind) ? [{ ...value.disks, isOff: true }] : [],
     )
@@ -149,7 +152,10 @@ export class LocalDisks implements Disposable {
       const found = await this.#find(workload)
       if (found?.kind === MACHINE_KIND) this.#recallDemand(workload, found.disks)
       this.#set(workload, found && this.#entryOf(found.kind, found.disks))
-      return this.#entries.get(workload)?.record
+      const record = this.#entries.get(workload)?.record
+      // Best effort, as on a full disk: the next look tries again.
+      if (record !== undefined && !this.#parts.closing.aborted) await this.marks.follow(record).catch(() => undefined)
+      return record
     })
   }
 
@@ -220,6 +226,7 @@ export class LocalDisks implements Disposable {
     // A baseline holds the guest's data too, and a node that the machine has left may never hear of its end.
     await codec.forget([workload])
     await this.read(workload)
+    await this.marks.remove(workload)
   }
 
   /** Gives `sink` the archive of a workload, on or off, or of its `snapshot`. @throws `ERR_CORE_DISKS` while it moves, or if it is not here */
@@ -256,10 +263,11 @@ export class LocalDisks implements Disposable {
     if (isIdle()) await table.end(workload, encodeEnding(isStopped ? 'stopped' : isPending ? 'lost' : 'ordered', 'it is off'))
   }
 
-  [Symbol.dispose](): void {
+  async [Symbol.asyncDispose](): Promise<void> {
     for (const timer of this.#lingering.values()) timer[Symbol.dispose]()
     this.#nextLook?.[Symbol.dispose]()
     this.changes.close()
+    await this.marks.idle()
   }
 
   /** A node that restarts between the announcement of a move and its first byte has forgotten the demand. The disks bring it along. */

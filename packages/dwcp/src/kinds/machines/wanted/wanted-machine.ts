@@ -64,6 +64,11 @@ export class WantedMachine {
     return this.#order
   }
 
+  /** Whether an earlier process has run it, and this one is to start it again. */
+  get isWaitingToStart(): boolean {
+    return this.#inherited !== undefined && this.guest === undefined && this.shown?.isPending === true
+  }
+
   get problems(): readonly string[] {
     return [this.#failure, this.#secretsFailure].flatMap((one) => (one && one.count >= LASTING_FAILURES ? [one.problem] : []))
   }
@@ -220,7 +225,7 @@ export class WantedMachine {
       wasCutOff: stored?.disks.wasCutOff === true,
       wasBeingStopped: run !== undefined && grant?.keepers !== undefined && all.some((one) => one.node !== self && one.stoppingRun === run),
       isDeclared: rules.declaredOf(id) !== undefined,
-      mayStart: isInformed() && !room.isDraining,
+      mayStart: isInformed(this.#inherited !== undefined) && !room.isDraining,
     }
   }
 

@@ -1,6 +1,8 @@
+import { join } from 'node:path'
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { RETRY_MS } from '../../../limits.js'
+import { isRevoked } from '../../../membership/revoked.js'
 import type { ReportedProblem } from '../../../workloads/health-types.js'
 import { notNowError } from '../../../workloads/stopped.js'
 import { deriveStatus } from '../../../workloads/workload-status.js'
@@ -11,7 +13,7 @@ import type { StartedParts, WantedParts } from './wanted-parts.js'
 /** How a machine has gone off. */
 export type StopOutcome = 'shut down' | 'plug pulled' | 'was off'
 
-/** How long a node that has started waits for those that it knew. One of them may have restored a machine of its own meanwhile. */
+/** How long a node that has started waits for those that it knew. Without a group, it then reports the hosts of machines that it still waits for. */
 const PEERS_MS = 20_000
 /** Whoever has stored a secret gives it to the machine too, and should not meet the node at that. */
 const SECRETS_DELAY_MS = 2_000
@@ -23,6 +25,8 @@ export class WantedMachines {
   readonly #machines = new Map<WorkloadId, WantedMachine>()
   #giveSecrets: StartedParts['giveSecrets'] | undefined
   #isInformed = false
+  /** Without a group, the hosts of machines that have not answered since this node's start. Each may have newer disks. */
+  #unheard: readonly NodeId[] = []
 
   constructor(parts: WantedParts) {
     this.#parts = parts
@@ -54,8 +58,16 @@ export class WantedMachines {
   }
 
   problems(): readonly ReportedProblem[] {
-    return [...this.#machines].flatMap(([id, { problems }]) =>
-      problems.map((problem) => ({ kind: 'workload', workload: id, message: `${id} ${problem}` })),
+    const silent = this.#silentHosts().join(', ')
+    const book = join(this.#parts.options.dataDirectory, 'ownership', 'addresses.json')
+    const waits = (id: WorkloadId): string =>
+      `does not start by itself, since it may have got newer disks on ${silent}, from which no answer has come: start that node, or boot the disks here (dwcp start --machine ${id}). If that node is gone for good, revoke its key, or delete ${book} while this node is down`
+    return [...this.#machines].flatMap(([id, { isWaitingToStart, problems }]) =>
+      [...problems, ...(isWaitingToStart && silent !== '' ? [waits(id)] : [])].map((problem) => ({
+        kind: 'workload',
+        workload: id,
+        message: `${id} ${problem}`,
+      })),
     )
   }
 
@@ -167,13 +179,19 @@ export class WantedMachines {
     if (known !== undefined) return known
     const parts = {
       ...this.#parts,
-      isInformed: () => this.#isInformed,
+      isInformed: (isInherited: boolean) => this.#isInformed && !(isInherited && this.#silentHosts().length > 0),
       giveSecrets: async (workload: HostedWorkload) => this.#giveSecrets?.(workload),
       onIdle: () => void this.#machines.delete(id),
     }
     const machine = new WantedMachine(id, parts, inherited)
     this.#machines.set(id, machine)
     return machine
+  }
+
+  #silentHosts(): readonly NodeId[] {
+    const { options, view } = this.#parts
+    this.#unheard = this.#unheard.filter((node) => !view.isAlive(node) && !isRevoked(node, options))
+    return this.#unheard
   }
 
   /** A group knows who has run what. Without one, only the other nodes do, and each may be the one. */
@@ -191,6 +209,7 @@ export class WantedMachines {
     )
       await sleep(clock, RETRY_MS, closing)
     for (let waitedMs = 0; waitedMs < PEERS_MS && !haveAnswered(); waitedMs += RETRY_MS) await sleep(clock, RETRY_MS, closing)
+    if (group === undefined) this.#unheard = view.machineHosts().filter((node) => others.includes(node))
     this.#isInformed = true
     for (const machine of this.#machines.values()) machine.review()
   }

@@ -1,4 +1,4 @@
-import type { Clock, HostedWorkload, Logger, NodeId, OwnershipLedger } from '@dwcp/interface'
+import type { Clock, HostedWorkload, Logger, NodeId, OwnershipLedger, PeerTrust } from '@dwcp/interface'
 import type { Migrator } from '@dwcp/migration'
 import type { FleetView } from '../../../fleet/fleet-view.js'
 import type { Room } from '../../../fleet/room.js'
@@ -12,6 +12,7 @@ import type { FleetDisks } from '../fleet-disks.js'
 /** What the wanted state of machines uses of its node. */
 export interface WantedParts {
   readonly self: NodeId
+  readonly options: { readonly dataDirectory: string; readonly trust?: PeerTrust }
   readonly table: WorkloadTable
   readonly ownership: OwnershipLedger
   readonly migrator: Pick<Migrator, 'arrival' | 'phase'>
@@ -30,8 +31,8 @@ export interface WantedParts {
 
 /** What a node has only when it has started. */
 export interface StartedParts {
-  /** Whether the node has heard what has happened while it was down. */
-  readonly isInformed: () => boolean
+  /** Whether the node has heard what has happened while it was down, to a machine that it has found at its start or to any other. */
+  readonly isInformed: (isInherited: boolean) => boolean
   /** Gives the machine of an image the stored secrets that it lacks. */
   readonly giveSecrets: (workload: HostedWorkload) => Promise<void>
 }

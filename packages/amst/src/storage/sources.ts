@@ -1,6 +1,6 @@
 import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open, stat } from 'node:fs/promises'
-import { isErrored, isReadable, Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { isUint8Array } from 'node:util/types'
 import { checkIterable, checkObject, disposeOnError, readInto, system, wrongType } from '@dwcp/base'
 import type { ByteSource } from '@dwcp/interface'
@@ -55,8 +55,9 @@ function isConsumed(stream: AsyncIterable<Uint8Array>): boolean {
   if (stream instanceof Readable) return stream.readableEnded && stream.readableDidRead
   if (!(stream instanceof ReadableStream)) return usedIterators.has(stream)
   // Node's own checks also take web streams, though its types do not say so.
-  const web = stream as unknown as Readable
-  return Readable.isDisturbed(web) && !isReadable(web) && !isErrored(web)
+  const is = (check: 'isDisturbed' | 'isErrored' | 'isReadable'): boolean =>
+    Reflect.apply(Reflect.get(Readable, check), Readable, [stream]) === true
+  return is('isDisturbed') && !is('isReadable') && !is('isErrored')
 }
 
 /** Turns any source into one of the two kinds that the session handles. */

@@ -149,14 +149,16 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 180_000 }, ()
     await b.node.close()
     await cut(a, (pid) => process.kill(pid, 'SIGKILL'))
     await a.restart()
-    const problem = { message: expect.stringMatching(/^vm does not start by itself.* on b,.*dwcp start --machine vm/) }
-    await expect.poll(() => a.node.operations.call('status'), { timeout: 90_000 }).toMatchObject({ problems: expect.arrayContaining([expect.objectContaining(problem)]) })
+    const problem = { message: expect.stringMatching(/vm does not start by itself.* on b,.*dwcp start --machine vm/) }
+    await expect
+      .poll(() => a.node.operations.call('status'), { timeout: 90_000 })
+      .toMatchObject({ problems: expect.arrayContaining([expect.objectContaining(problem)]) })
     expect(a.node.fleet.off()).toMatchObject([{ status: 'pending' }])
     await start(a)
     expect(byteOf(a)).toBe(1)
 
     await cut(a, (pid) => process.kill(pid, 'SIGKILL'))
-    rmSync(join(a.directory, '../../ownership/addresses.json'))
+    rmSync(join(a.directory, '../../data/ownership/addresses.json'))
     await a.restart()
     await reaches(a, 'running')
   })

@@ -25,7 +25,8 @@ export class DiskMarks {
   /** Sets the mark of disks that are this node's own, and removes that of disks that have become a copy. */
   async follow({ id, sizeBytes, standing }: DiskRecord): Promise<void> {
     if (standing === 'copy') await this.remove(id)
-    else if (standing === 'own' && sizeBytes > 0 && !this.has(id)) await this.#writes.run(() => replaceFile(this.#fileOf(id), (file) => file.writeFile(id)))
+    else if (standing === 'own' && sizeBytes > 0 && !this.has(id))
+      await this.#writes.run(() => replaceFile(this.#fileOf(id), (file) => file.writeFile(id)))
   }
 
   async remove(workload: WorkloadId): Promise<void> {

@@ -328,12 +328,11 @@ export class ReplicatedDisks implements PrimaryReplica {
    * @param onDrawn - Called when the index is drawn, before any disk has it.
    */
   #store(mark?: string, onDrawn?: () => void): Promise<void> {
-    const { id, settings } = this
     return this.#stores.run(async () => {
       if (this.#isAbandoned) throw this.#error('its disks are damaged')
       const index = ++this.#index
       onDrawn?.()
-      await writeCopyRecord(this.#parts.files, { id, settings, position: { term: this.#epoch, index }, mark })
+      await writeCopyRecord(this.#parts.files, { id: this.id, settings: this.settings, position: { term: this.#epoch, index }, mark })
       this.#storedIndex = index
     })
   }

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
+import { buildProgram } from '@dwcp/core/program'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { readSpecs, type Spec } from '../src/index.ts'
 import { OPTIONS, startHost } from './machine-hosts.ts'
@@ -83,6 +84,25 @@ test('a member that does not lead waits for the report of an upgrade', LONG, asy
     },
   })
   expect(losses.at(-1)).toContain('dropped: count')
+})
+
+test.each([
+  ['drop', "static transient = ['items']", 'would drop items'],
+  ['misread', 'items = new Set()', 'expects another type in items'],
+])('a rollback halts if the former program would %s a field, until an upgrade by hand accepts that', LONG, async (_what, field, why) => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const first = await specsOf(members, `${GOOD}; ${field}`, { upgradePause: '0s' })
+  const former = await buildProgram(join(members.home, 'cart.ts'))
+  await a.control.apply(first, { wait: true })
+  const filling = `${GOOD}; items = new Set(); fill() { this.items = new Map([[1, 2]]) }; all() { return this.items }`
+  await a.control.apply(await specsOf(members, filling, { upgradePause: '0s' }), { wait: true })
+  await call(a, 'cart', 'fill')
+  await a.node.operations.call('spec.rollback', { name: 'cart' })
+  await reaches(a, new RegExp(`^halted: .*keeps its program: .*${why}.*dwcp upgrade cart`))
+  expect(await call(a, 'cart', 'all')).toEqual(new Map([[1, 2]]))
+  await a.node.fleet.upgrade('cart', former)
+  await a.control.apply(first, { retry: true, wait: true })
 })
 
 test('later failures take all shards back, through a change of the owner and of the leader', LONG, async () => {

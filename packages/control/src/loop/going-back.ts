@@ -19,6 +19,10 @@ interface Way {
 export const programsSince = (revisions: readonly Pick<Revision, 'number' | 'spec'>[], first = 0): readonly string[] =>
   revisions.flatMap(({ number, spec: { program } }) => (number >= first && typeof program === 'string' ? [program] : []))
 
+/** Whether the newest of a spec's `programs` was there before, with another one in between. */
+export const returnsToFormer = (programs: readonly string[]): boolean =>
+  programs.slice(programs.indexOf(programs.at(-1) ?? '')).some((one) => one !== programs.at(-1))
+
 /** Whether a program comes before the first one with migrations, among the `programs` of a spec's revisions. */
 export async function isBeforeMigrations(
   store: Store,
@@ -76,10 +80,15 @@ function whyMigrationsRefuse(present: Uint8Array, former: Uint8Array): string | 
  * Says why former code without migrations would lose or misread the present state, by the report of a dry run. An upgrade by hand may do
  * each of these, since somebody reads its report.
  */
-export function whyUnfit({ mistyped: usual = [] }: Release, { added, dropped, kept, mistyped = [] }: UpgradeReport): string | undefined {
+export function whyUnfit({ mistyped }: Release, report: UpgradeReport): string | undefined {
+  const missing = report.added.filter((field) => !report.kept.includes(field))
+  const lack = missing.length > 0 ? `the state no longer has ${missing.join(', ')}, which the former program uses` : undefined
+  return whyHarmful(report, mistyped) ?? lack
+}
+
+/** Is the part of {@link whyUnfit} that also stops a rollback by a user. @param usual - The fields that have had another type all along. */
+export function whyHarmful({ dropped, mistyped = [] }: UpgradeReport, usual: readonly string[] = []): string | undefined {
   if (dropped.length > 0) return `the former program would drop ${dropped.join(', ')}`
-  const missing = added.filter((field) => !kept.includes(field))
-  if (missing.length > 0) return `the state no longer has ${missing.join(', ')}, which the former program uses`
   const odd = mistyped.filter((field) => !usual.includes(field))
   return odd.length > 0 ? `the former program expects another type in ${odd.join(', ')}` : undefined
 }

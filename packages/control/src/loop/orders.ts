@@ -8,7 +8,7 @@ import type { Release } from '../plan/health-types.js'
 import { releaseTakenBack } from '../plan/outcome.js'
 import type { Action } from '../plan/plan-types.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
-import { programsSince, whyNoWayBack, whyUnfit } from './going-back.js'
+import { programsSince, returnsToFormer, whyHarmful, whyNoWayBack, whyUnfit } from './going-back.js'
 import { startImage, upgradeImage } from './image-orders.js'
 import { startInline } from './inline-orders.js'
 import type { Parts } from './parts.js'
@@ -27,6 +27,8 @@ export interface Outcome {
   readonly losses?: string | undefined
   readonly mistyped?: Release['mistyped']
 }
+
+type Call = (operation: string, args: object) => Promise<unknown>
 
 const LOSSES_LENGTH_MAX = 1000
 const NAMES_MAX = 20
@@ -56,6 +58,7 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
     throw controlError('ERR_CONTROL_FAILED', 'its former settings are not stored: apply a spec with those settings')
   if (order.keepsProgram) return {}
   if (back !== undefined) await requireWayBack(parts, { ...order, back, call }, signal)
+  else if (action === 'upgrade') await requireHarmless(parts, order, call)
   let answer: unknown
   if (action === 'start' && spec.diskImage !== undefined) await startInline(parts, spec.diskImage, options)
   else if (action === 'start') await node.run(await runnableOf(order), options)
@@ -73,11 +76,7 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
 }
 
 /** Sends the module only to an owner that lacks it. That the module was read shows that the workload's tenant has it. */
-async function upgrade(
-  call: (operation: string, args: object) => Promise<unknown>,
-  digest: string | undefined,
-  module: Uint8Array,
-): Promise<unknown> {
+async function upgrade(call: Call, digest: string | undefined, module: Uint8Array): Promise<unknown> {
   try {
     if (digest !== undefined) return await call('upgrade', { digest, isDeclared: true })
   } catch (error) {
@@ -89,12 +88,7 @@ async function upgrade(
 /** @throws `ERR_CONTROL_PROGRAM`, `ERR_CONTROL_FAILED`, and the errors of a dry run. */
 async function requireWayBack(
   { contents, store }: Parts,
-  {
-    back,
-    call,
-    module,
-    workload: { spec },
-  }: Order & { readonly back: Release; readonly call: (operation: string, args: object) => Promise<unknown> },
+  { back, call, module, workload: { spec } }: Order & { readonly back: Release; readonly call: Call },
   signal: AbortSignal,
 ): Promise<void> {
   if (sourceOf(store, storedAs(store, { name: spec.name, program: back.from })) === undefined)
@@ -105,14 +99,28 @@ async function requireWayBack(
   const between = back.unfit === undefined ? [] : [back.unfit, ...programsSince(revisions, first)]
   const why = await whyNoWayBack(store, { name: spec.name, to: back.from, from: [back.to], between }, signal)
   if (why !== undefined) throw controlError('ERR_CONTROL_FAILED', why)
-  const former = await module()
+  const tried = await tryFormer(call, await module())
+  const unfit = tried && whyUnfit(back, tried)
+  if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
+}
+
+/** Refuses a `rollback`, or an `apply` of an earlier program, that would lose or misread a field. That program has not foreseen this state. */
+async function requireHarmless({ contents }: Parts, { memo, module, workload: { name, spec } }: Order, call: Call): Promise<void> {
+  if (!returnsToFormer(programsSince(contents.revisions(spec)))) return
+  const tried = await tryFormer(call, await module())
+  const harm = tried && whyHarmful(tried, memo?.release?.mistypedBefore)
+  const remedy = `Apply a program that can take this state, or accept that: run "dwcp upgrade ${name} FILE", and apply its spec with --retry`
+  if (harm !== undefined) throw controlError('ERR_CONTROL_FAILED', `${harm}. ${remedy}`)
+}
+
+/** The report of a dry run. Undefined if migrations say what becomes of the fields. */
+async function tryFormer(call: Call, former: Uint8Array): Promise<UpgradeReport | undefined> {
   // This finds a state that one shard refuses, before another has gone back. An older owner makes no dry run.
   const tried = await call('upgrade', { module: Buffer.from(former).toString('base64'), dryRun: true }).catch((error: unknown) =>
     isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
   )
-  if (!v.is(Upgraded, tried) || tried.upgrade.migrated !== undefined || moduleTraits(former).migrations !== undefined) return
-  const unfit = whyUnfit(back, tried.upgrade)
-  if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
+  const isJudged = v.is(Upgraded, tried) && tried.upgrade.migrated === undefined && moduleTraits(former).migrations === undefined
+  return isJudged ? tried.upgrade : undefined
 }
 
 async function runnableOf({ module, workload: { name, spec } }: Order): Promise<Runnable> {

@@ -20,6 +20,8 @@ export interface Release {
   readonly converted?: readonly string[] | undefined
   /** The fields that the new program has got with another type than it expects. */
   readonly mistyped?: readonly string[] | undefined
+  /** The same for the release before. Going back does no harm to those fields. */
+  readonly mistypedBefore?: readonly string[] | undefined
   /** Why the new program does worse. Once one workload has this, all that got the release go back. */
   readonly worse?: string | undefined
   readonly isBack?: boolean | undefined

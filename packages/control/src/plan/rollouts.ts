@@ -303,7 +303,9 @@ class Rollout {
     const wasUnwell = health?.check !== undefined && health.check.status !== 'well' && !health.check.isMissing
     const settings = fromSettings !== undefined && { fromSettings, toSettings: workload.settings }
     const release = { from, to, ...settings, atMs: nowMs, ...(hadTrapped && { hadTrapped }), ...(wasUnwell && { wasUnwell }) }
-    return following(history.memos.get(workload.name)?.release, release, healthRulesOf(workload.spec).watchMs)
+    const previous = history.memos.get(workload.name)?.release
+    const mistypedBefore = previous?.mistyped ?? (errors && previous?.mistypedBefore)
+    return { ...following(previous, release, healthRulesOf(workload.spec).watchMs), ...(mistypedBefore && { mistypedBefore }) }
   }
 
   /** Gives the former program and settings to all that have got the new ones, without pauses. */

@@ -53,6 +53,7 @@ export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   unfit: Text,
   unfitSettings: Text,
   mistyped: Texts,
+  mistypedBefore: Texts,
   worse: Text,
   isBack: Flag,
   stuck: Text,

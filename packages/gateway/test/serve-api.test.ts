@@ -181,6 +181,9 @@ test('a call with an idempotency key counts once, at whichever gateway', async (
       a.programs.call({ workload: 'shop/room' }, 'add', [0], { caller: { name: `c${at}`, sequence: 1 } }),
     ),
   )
+  await as('deployer').call('fleet-migrate', { workload: 'shop/room', to: 'a' })
+  await using restarted = await serveApi(a)
+  await fails(add(as('caller', restarted), 'k'), 'ERR_WORKLOAD_STALE_REQUEST')
   expect([await add(here, 'k'), await add(here, undefined, 0)]).toEqual([1, 6])
 })
 

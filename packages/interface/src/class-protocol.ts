@@ -44,6 +44,8 @@ export const CLASS_ANSWER = {
 export const MAX_MESSAGE_BYTES: number = 1 << 20
 /** How many characters the name of an object may have. Gateways and readers hold the names of methods and feeds to it too. */
 export const MAX_OBJECT_NAME_LENGTH = 1024
+/** The lane of a named caller that stands for an idempotency key, and asks only once. A workload remembers those longer than their answers. */
+export const KEY_LANE: number = 2 ** 31 - 1
 /** How many characters of events, notices or names one answer takes. With escapes and UTF-8, each needs at most three bytes. */
 export const MAX_ANSWER_LENGTH = 300_000
 /** How many bytes of effects one answer takes. The rest of it is for the incarnation and the brackets. */

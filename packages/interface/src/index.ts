@@ -27,6 +27,7 @@ export {
   isFeedWaits,
   isLinkRequest,
   isObjectName,
+  KEY_LANE,
   LINK_SILENT_SWEEPS,
   LINK_SWEEP_MS,
   MAX_ANSWER_LENGTH,

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { callAsTenant, type DwcpNode, type WorkloadRequestOptions } from '@dwcp/core'
+import { KEY_LANE } from '@dwcp/interface'
 import { toJson } from '@dwcp/program/wire'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
@@ -63,7 +64,8 @@ export class WorkloadRoutes {
       throw gatewayError('ERR_GATEWAY_REQUEST', `an Idempotency-Key has 1 to ${MAX_KEY_LENGTH} characters`)
     // Each gateway makes the same name, and no other user can, so nobody gets the answer of another.
     const name = hash('sha256', JSON.stringify([caller.user, caller.tenant, target, method && decode(method), key]), 'base64url')
-    send(response, 200, await this.#kept.once(name, hash('sha256', body, 'base64url'), () => call({ caller: { name, sequence: 1 } })), type)
+    const named = { caller: { name, sequence: 1, lane: KEY_LANE } }
+    send(response, 200, await this.#kept.once(name, hash('sha256', body, 'base64url'), () => call(named)), type)
   }
 }
 

@@ -1,6 +1,6 @@
-import { isDwcpError } from '@dwcp/interface'
+import { isDwcpError, KEY_LANE } from '@dwcp/interface'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { ClientRequests, type MailboxLimits } from './client-requests.js'
 import { decodeHostState, encodeHostState } from './host-state.js'
 import { laneName } from './lanes.js'
@@ -192,4 +192,38 @@ test('past four held requests for each client a request stays open, unless it is
   expect(tickets.slice(-2)).toEqual([11, -1])
   expect(requests.reply(bytes())?.client).toBe('12')
   expect(holdNext(requests, ask('runner', 1, 0x21))).toBe(12)
+})
+
+test('a key is refused long after its answer is forgotten, and a new one while the others are too recent to forget', () => {
+  vi.useFakeTimers({ toFake: ['Date'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const keyed = (key: string) => ask(laneName(key, KEY_LANE), 1)
+  // Most batches are given, since filling them would take seconds.
+  const usedKeys = Array.from({ length: 254 }, () => [Date.now(), new Uint8Array(8192)] as const)
+  const first = new ClientRequests(LIMITS, { arrivals: [], queue: [], open: undefined, answers: [], usedKeys })
+  const use = (requests: ClientRequests, from: number, to: number): void => {
+    for (let key = from; key < to; key++) {
+      requests.acceptRecorded(keyed(`k${key}`))
+      serve(requests)
+    }
+  }
+  use(first, 0, 1024)
+  expect([codeOf(() => first.accept(keyed('k0'))), codeOf(() => first.accept(keyed('last')))]).toEqual([
+    'ERR_WORKLOAD_STALE_REQUEST',
+    'accepted',
+  ])
+  serve(first)
+  const moved = new ClientRequests(LIMITS, first.state())
+  expect([keyed('k0'), keyed('new'), ask('other', 1)].map((one) => codeOf(() => moved.accept(one)))).toEqual([
+    'ERR_WORKLOAD_STALE_REQUEST',
+    'ERR_WORKLOAD_KEYS_FULL',
+    'accepted',
+  ])
+  vi.setSystemTime(Date.now() + 300_000)
+  use(moved, 1024, 4096)
+  expect([codeOf(() => moved.accept(keyed('k0'))), codeOf(() => moved.accept(keyed('new')))]).toEqual([
+    'ERR_WORKLOAD_STALE_REQUEST',
+    'accepted',
+  ])
+  expect(moved.state().usedKeys).toHaveLength(256)
 })

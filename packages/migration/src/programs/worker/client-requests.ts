@@ -2,6 +2,7 @@ import type { DwcpError } from '@dwcp/interface'
 import { type WasmErrorCode, wasmError } from '../errors.js'
 import { NODE_REQUEST_BYTE, NOTICE_CLIENT } from '../module/class-module.js'
 import { clientOfLane } from './lanes.js'
+import { type KeyBatch, UsedKeys } from './used-keys.js'
 
 /** One request of one client. `sequence` grows with each new request, and stays the same when a request is repeated. */
 export interface WorkloadRequest {
@@ -41,6 +42,8 @@ export interface MailboxState {
   readonly olderAnswers?: readonly Answer[]
   /** Absent until the program holds its first request. */
   readonly held?: HeldRequests
+  /** Absent until a call with an idempotency key is answered. */
+  readonly usedKeys?: readonly KeyBatch[]
 }
 
 /** The requests that the program has put aside, without their payloads. */
@@ -85,6 +88,7 @@ export class ClientRequests {
   #answeredClients = 0
   readonly #held = new Map<number, WorkloadRequest>()
   readonly #heldClients = new Set<string>()
+  readonly #usedKeys: UsedKeys
   #nextTicket: number | undefined
   #open: WorkloadRequest | undefined
   #waitingBytes = 0
@@ -92,6 +96,7 @@ export class ClientRequests {
 
   constructor(limits: MailboxLimits, state?: MailboxState) {
     this.limits = limits
+    this.#usedKeys = new UsedKeys(state?.usedKeys)
     if (state === undefined) return
     for (const answer of [...(state.olderAnswers ?? []), ...state.answers]) this.#keep(answer)
     this.#queue.push(...state.queue)
@@ -104,7 +109,7 @@ export class ClientRequests {
 
   /**
    * @returns the answer if it is known, else undefined: it will come from {@link ClientRequests.reply}.
-   * @throws `ERR_WORKLOAD_STALE_REQUEST`, `ERR_WORKLOAD_BUSY` or `ERR_WORKLOAD_LIMIT`.
+   * @throws `ERR_WORKLOAD_STALE_REQUEST`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_KEYS_FULL` or `ERR_WORKLOAD_LIMIT`.
    */
   accept(request: WorkloadRequest): Uint8Array | undefined {
     const { client, sequence } = request
@@ -122,6 +127,7 @@ export class ClientRequests {
       })
     }
     this.#checkOrder(request)
+    this.#usedKeys.requireNew(client)
     if (this.waiting - this.#held.size >= this.limits.maxClients) {
       throw wasmError('ERR_WORKLOAD_BUSY', `${this.waiting - this.#held.size} requests are waiting already; ask again later`, {
         maxClients: this.limits.maxClients,
@@ -257,6 +263,7 @@ export class ClientRequests {
   #settle(request: WorkloadRequest, payload: Uint8Array): Answer {
     const answer = { client: request.client, sequence: request.sequence, payload }
     this.#keep(answer)
+    this.#usedKeys.add(answer.client)
     this.#endWaiting(request)
     const { maxClients, maxMailboxBytes } = this.limits
     while (
@@ -281,12 +288,14 @@ export class ClientRequests {
   state(): MailboxState {
     const answers = [...this.#answers.values()]
     const olderAnswers = answers.splice(0, Math.max(0, answers.length - this.limits.maxClients))
+    const usedKeys = this.#usedKeys.state()
     return {
       arrivals: [...this.#arrivals],
       queue: [...this.#queue],
       open: this.#open,
       answers,
       ...(olderAnswers.length > 0 && { olderAnswers }),
+      ...(usedKeys.length > 0 && { usedKeys }),
       ...(this.#nextTicket !== undefined && { held: { nextTicket: this.#nextTicket, requests: [...this.#held] } }),
     }
   }

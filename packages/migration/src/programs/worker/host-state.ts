@@ -13,6 +13,7 @@ import {
   TICKETS,
   type WorkloadRequest,
 } from './client-requests.js'
+import { KEY_BATCH_BYTES, type KeyBatch, MAX_KEY_BATCHES } from './used-keys.js'
 
 /** The state of a workload that is not in its memory. */
 export interface HostState {
@@ -47,11 +48,12 @@ const MAX_GLOBALS = 100_000
 
 export function encodeHostState(state: HostState): Uint8Array {
   const { mailbox, secret } = state
-  const { held, olderAnswers = [] } = mailbox
+  const { held, olderAnswers = [], usedKeys = [] } = mailbox
   const later = [
     olderAnswers.map(requestFields),
     held ? [held.nextTicket, held.requests.map(([ticket, { client, sequence }]) => [ticket, client, sequence])] : [],
     secret ? [secret.key, secret.position] : [],
+    usedKeys,
   ]
   // A state that needs none of these fields has the bytes that former versions gave it.
   while (later.at(-1)?.length === 0) later.pop()
@@ -85,7 +87,7 @@ export function encodeHostState(state: HostState): Uint8Array {
 export function decodeHostState(bytes: Uint8Array, limits: MailboxLimits): HostState {
   const fields = new Fields(parse(bytes, limits), 'host state')
   if (fields.number() !== VERSION) throw invalidState('a host state of another version')
-  return {
+  const state = {
     begun: fields.boolean(),
     finished: fields.boolean(),
     memoryPages: fields.integer(65_536),
@@ -102,6 +104,13 @@ export function decodeHostState(bytes: Uint8Array, limits: MailboxLimits): HostS
     mailbox: readMailbox(fields, limits),
     ...readSecret(fields.optionalGroup('random stream')),
   }
+  const usedKeys = fields.isAtEnd ? [] : fields.list(MAX_KEY_BATCHES).map(readKeyBatch)
+  return usedKeys.length === 0 ? state : { ...state, mailbox: { ...state.mailbox, usedKeys } }
+}
+
+function readKeyBatch(item: unknown): KeyBatch {
+  const fields = new Fields(item, 'batch of keys')
+  return [fields.duration(), fields.bytes(1, KEY_BATCH_BYTES)]
 }
 
 function readSecret(fields: Fields | undefined): Pick<HostState, 'secret'> {
@@ -174,7 +183,7 @@ function parse(bytes: Uint8Array, limits: MailboxLimits): unknown {
   const options = {
     useBigInt64: true,
     maxStrLength: MAX_CLIENT_NAME_BYTES,
-    maxBinLength: Math.max(limits.maxRequestBytes, limits.maxReplyBytes, SECRET_KEY_BYTES),
+    maxBinLength: Math.max(limits.maxRequestBytes, limits.maxReplyBytes, KEY_BATCH_BYTES),
     maxArrayLength: Math.max(MAX_GLOBALS, ANSWERS_PER_CLIENT * limits.maxClients),
     maxMapLength: 0,
     maxExtLength: 0,

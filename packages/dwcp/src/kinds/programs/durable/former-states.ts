@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeDirectory, replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
-import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import { codeOf, isSystemError, makeDirectory, replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
+import { DwcpError, isDwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
 import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
@@ -115,13 +115,13 @@ export class FormerStates implements Disposable {
     return fitting.map(([path, state]) => ({ ...state, path })).sort((one, other) => other.index - one.index)[0]
   }
 
-  /** Upgrades a workload, and keeps its former state in place of any earlier one. A disk that has no room for it does not stop the upgrade. */
+  /** Upgrades a workload, and keeps its former state in place of any earlier one. It fails if that cannot be kept. */
   async upgrade(
     workload: DurableWorkload,
     module: Uint8Array,
     options: Pick<UpgradeOptions, 'formerProgram' | 'interruptible' | 'isEarlierRevision' | 'isRepeated'>,
   ): Promise<UpgradeReport | undefined> {
-    const { clock, logger, ownership, peers, self } = this.#parts
+    const { clock, ownership, peers, self } = this.#parts
     const { id, program: formerProgram } = workload
     const old = ownership.known(id)?.keepers?.find((node) => node !== self && peers.labelsOf(node) && !peers.supports(node, 'migrations'))
     if (old !== undefined && moduleTraits(module).migrations !== undefined) {
@@ -134,9 +134,14 @@ export class FormerStates implements Disposable {
       const life = workload.position?.life ?? ''
       const savedMs = clock.nowMs()
       const state = { workload: id, life, index, formerProgram, program: programDigest(module), savedMs, untilMs: savedMs + KEEP_MS }
-      await this.#write(path, state, checkpoint).catch((error: unknown) =>
-        logger.warn({ workload: id, error }, 'the state from before this upgrade could not be kept, so it cannot be reverted'),
-      )
+      await this.#write(path, state, checkpoint).catch((cause: unknown) => {
+        if (isDwcpError(cause)) throw cause
+        const retryable = isSystemError(cause, 'ENOSPC', 'EDQUOT')
+        const what = `${id} was not upgraded, since ${self} cannot keep its present state as the way back (${codeOf(cause)})`
+        const remedy = retryable ? 'free some space in its data directory' : 'repair its folder former-states'
+        const code = retryable ? 'ERR_WORKLOAD_DISK_FULL' : 'ERR_WORKLOAD_DISK_FAILED'
+        throw new DwcpError(code, `${what}: ${remedy}, or move ${id}`, { cause, retryable, details: { workload: id, node: self } })
+      })
     }
     let report: UpgradeReport | undefined
     const lacks = (feature: Feature): boolean | undefined =>
@@ -149,7 +154,7 @@ export class FormerStates implements Disposable {
     await workload
       .upgrade(module, { ...options, ...older, keepFormer, onReport: (given) => (report = given) })
       .catch(async (error: unknown) => {
-        await this.#remove(path)
+        if (this.#states.has(path)) await this.#remove(path)
         throw error
       })
     for (const [other] of earlier) await this.#remove(other)

@@ -209,6 +209,14 @@ export interface ProgramAnswer {
   readonly epoch: number
   readonly isDurable: boolean
   readonly program?: string
+  /** 3.4.0 does not tell these. */
+  readonly options?: KeptOptions
+}
+
+/** What a workload has kept of the options of its start. */
+export interface KeptOptions {
+  readonly needs: Needs
+  readonly durable?: Omit<DurableOptions, 'failoverAfterMs'>
 }
 
 const Amount = v.pipe(v.number(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
@@ -348,12 +356,6 @@ export const NewsPageSchema: v.GenericSchema<unknown, readonly (EarlyRecord & { 
   v.object({ node: Name, number: Epoch, record: RecordSchema, position: Epoch }),
 )
 
-export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({
-  epoch: Epoch,
-  isDurable: v.boolean(),
-  program: v.exactOptional(Name),
-})
-
 const Setting = v.exactOptional(v.number())
 const Durable = v.object({
   replicas: Setting,
@@ -362,6 +364,14 @@ const Durable = v.object({
   logBytes: Setting,
   whenFewer: v.exactOptional(v.picklist(['go on', 'wait'])),
 })
+
+export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({
+  epoch: Epoch,
+  isDurable: v.boolean(),
+  program: v.exactOptional(Name),
+  options: v.exactOptional(v.object({ needs: NeedsSchema, durable: v.exactOptional(Durable) })),
+})
+
 export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
 
 /** Names an image that is sent beforehand. */

@@ -5,7 +5,8 @@ import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@
 import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
 import { kindOrDefault } from '../kinds/kind-names.js'
-import { isMachineSpec, runMachine, withKeptImage } from '../kinds/machines/inline-machines.js'
+import { type InlineParts, isMachineSpec, runMachine } from '../kinds/machines/inline-machines.js'
+import { SameImage } from '../kinds/machines/same-image.js'
 import { createProgramClient } from '../kinds/programs/calls/program-client.js'
 import type { ShardRouter } from '../kinds/programs/calls/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../kinds/programs/calls/shards.js'
@@ -15,6 +16,7 @@ import { envOfModule } from '../kinds/programs/settings/module-settings.js'
 import { ShardOrders } from '../kinds/programs/shard-orders.js'
 import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
+import { requireKeptOptions } from '../scheduling/kept-options.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { traitsOf } from '../workloads/owned-programs.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
@@ -100,6 +102,16 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     tryUpgrade: (workload, module) =>
       operations.call('upgrade', { workload, module: Buffer.from(module).toString('base64'), dryRun: true }, { user: `node:${id}` }),
   })
+  const call: NodeOperations['call'] = (...args) => parts.operations.call(...args)
+  const sameImage = new SameImage(context.options.dataDirectory, { call, rules: context.rules })
+  const requireKept: InlineParts['requireKept'] = (...args) =>
+    requireKeptOptions({ self: id, calls: parts.fleet.calls, durable, room, rules: context.rules, table, view }, ...args)
+  const start: InlineParts['run'] = async (what, options) => {
+    const started = await run(what, options)
+    if (started.isNew !== false) return started
+    await requireKept({ id: started.id, owner: started.owner ?? id }, options)
+    return sameImage.require(started, what, options)
+  }
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)
@@ -148,7 +160,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     operations: {
       list: () => operations.list(),
-      call: (...call) => whileOpen(() => operations.call(...call)),
+      call: (...args) => whileOpen(() => operations.call(...args)),
       add: (added) => operations.add(added),
       onChange: (listener) => operations.onChange(listener),
     },
@@ -177,10 +189,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkRunOptions(options)
       warnOfRunOptions(given, options, logger)
       const what = asRunnable(given)
-      const start: typeof run = async (...order) => withKeptImage(await run(...order), what, options, view)
       if (options.env) return runWithEnv(what, options, { env, run: start, view })
-      const call: NodeOperations['call'] = (...args) => parts.operations.call(...args)
-      return isMachineSpec(what) ? runMachine({ self: id, rules: context.rules, view, run, call }, what, options) : start(what, options)
+      return isMachineSpec(what)
+        ? runMachine({ self: id, rules: context.rules, view, run: start, call, requireKept }, what, options)
+        : start(what, options)
     },
     env,
     logs,

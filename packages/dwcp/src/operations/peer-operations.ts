@@ -15,6 +15,7 @@ import {
 import { noRoom } from '../fleet/room.js'
 import { EffectUsesSchema, whyEffectsFail } from '../kinds/programs/calls/effect-uses.js'
 import { Name } from '../links/message-parser.js'
+import { keptOptionsOf } from '../scheduling/kept-options.js'
 import { type OperationContext, type Operations, operation } from './entry/operation.js'
 import { PEER_SECURITY } from './security-operations.js'
 
@@ -29,16 +30,17 @@ export const PEER_OPERATIONS: Operations = {
   }),
 
   program: operation({
-    summary: 'Says which program a workload of this node runs.',
+    summary: 'Says which program a workload of this node runs, and with which options.',
     right: 'view',
     args: v.object({ workload: Name }),
     result: v.optional(ProgramSchema),
-    async handle({ workload }, { runtime: { durable, ownership, table } }) {
+    async handle({ workload }, { context: { room }, runtime: { durable, ownership, table } }) {
       const grant = table.has(workload) ? ownership.known(workload) : undefined
       const isDurable = table.isDurable(workload)
       // A durable workload that is being created has no program yet.
       if (grant === undefined || (isDurable && !grant.active)) return undefined
-      return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? durable.current?.program(workload) : undefined }) }
+      const program = isDurable ? durable.current?.program(workload) : undefined
+      return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program, options: keptOptionsOf({ durable, room, table }, workload) }) }
     },
   }),
 

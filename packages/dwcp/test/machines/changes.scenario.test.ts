@@ -80,10 +80,9 @@ test('an option is stored only if the machine could boot with it, and one that i
   expect(await change(a, { disk: '16MiB' }, { on: 'a', durable: false })).toEqual(
     expect.not.objectContaining({ ignored: expect.anything() }),
   )
-  expect(await change(a, { cpus: 2 }, { durable: true, on: 'b' })).toMatchObject({
-    pending: 'at its next start it gets cpus 2',
-    ignored: expect.stringMatching(/keeps its present "durable".*stays on a/),
-  })
+  await expect(change(a, { cpus: 2 }, { durable: true, on: 'b' })).rejects.toThrow('with durable false, not true; and on "a", not "b"')
+  await expect(change(a, { cpus: 2 }, { demand: { cpuMilli: 7 } })).rejects.toMatchObject({ code: 'ERR_CORE_OTHER_OPTIONS' })
+  expect(a.node.fleet.workloads()[0]?.pending).toBeUndefined()
 })
 
 test('a start of a machine that is off names what it does not apply, and grows no disk unless it can boot', OPTIONS, async () => {
@@ -105,7 +104,8 @@ test('a change that is taken back leaves the replica of a durable machine too', 
   expect(await lineage()).toContain('"next"')
   expect((await change(a, { memory: '16MiB' })).pending).toBeUndefined()
   expect(await lineage()).not.toContain('"next"')
-  expect((await change(a, {}, { durable: false })).ignored).toContain('keeps its present "durable"')
+  await expect(change(a, {}, { durable: false })).rejects.toThrow('is durable; stop it first')
+  await expect(change(replica, { cpus: 1 }, { durable: { replicas: 2 } })).rejects.toThrow('with replicas 1, not 2')
   await change(a, { disk: '1GiB' })
   expect((await change(a, { disk: '1MiB' })).ignored).toContain('no longer grows to 1GiB')
 })

@@ -51,8 +51,9 @@ test('a client hears what a start has ignored or cannot do, and never that a pau
   const small = { diskImage: new Uint8Array(1 << 20), memory: '16MiB' }
   const vm = await fleet.machines.create({ name: 'idle', ...small })
   await vm.pause()
-  expect(await fleet.machines.create({ name: 'idle', ...small, on: 'b' })).toMatchObject({ isNew: false })
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('it stays on a'), 'DwcpWarning']])
+  await expect(fleet.machines.create({ name: 'idle', ...small, on: 'b' })).rejects.toMatchObject({ code: 'ERR_CORE_OTHER_OPTIONS' })
+  expect(await fleet.machines.create({ name: 'idle', ...small, disks: ['none:delete'] })).toMatchObject({ isNew: false })
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('no disk none to delete'), 'DwcpWarning']])
 
   await atB.machines.get('idle').waitFor('paused')
   const runs = atB.machines.get('idle').waitFor('running')

@@ -77,7 +77,9 @@ describe.skipIf(!canBoot)('the machine of an image', { timeout: 900_000 }, () =>
       expect.poll(async () => (await statusOn('a'))?.durable, WAIT).toMatchObject({ keepers: ['a', 'b'], condition: 'running' })
     await isReplicated()
     const again = await run(...image, '--durable', '--memory', '512MiB', '--dir', directoryOf('b'))
-    expect(again.stderr).toMatch(/app keeps the image that it has.* keeps its present "memory", "disk"/)
+    expect(again.stderr).toContain('app runs already, with another memory.')
+    expect(await run(...words, ...volumes, '--durable', '--dir', directoryOf('b'))).toMatchObject({ status: 0, stderr: '' })
+    await expect(on('a', 'start', '--image', imageOf('other', 'true'), '--id', 'app', '--durable')).rejects.toThrow('with another image.')
     await on('a', 'stop', 'app')
     await expect.poll(() => existsSync(folderOn('b')) && hasText(folderOn('b'), 'secret-42'), WAIT).toBe(true)
 

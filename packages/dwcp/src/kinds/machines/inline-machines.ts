@@ -15,11 +15,13 @@ import { withCloudInitWarning } from './cloud-init-warning.js'
 
 type Options = RunOptions & { readonly onBehalfOf?: Principal }
 
-interface InlineParts {
+export interface InlineParts {
   readonly self: NodeId
   readonly rules: Pick<Rulebook, 'declaredOf'>
   readonly view: FleetView
   readonly run: (what: Runnable, options: Options) => Promise<StartedWorkload>
+  /** Refuses the options of a start that a workload which runs does not have. */
+  readonly requireKept: (found: { id: WorkloadId; owner: NodeId }, options: Options) => Promise<void>
   readonly call: (
     operation: string,
     args: Readonly<Record<string, unknown>>,
@@ -27,7 +29,6 @@ interface InlineParts {
   ) => Promise<unknown>
 }
 
-const IMAGE_OPTIONS = ['ports', 'allow', 'command', 'memory', 'cpus', 'cpu', 'disk', 'volumes', 'restart', 'label']
 const Changed = v.object({ pending: v.exactOptional(v.string()), ignored: v.exactOptional(v.string()) })
 
 export const isMachineSpec = (what: Runnable): what is MachineSpec => isRecord(what) && 'machine' in what && !('kind' in what)
@@ -50,15 +51,9 @@ async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Opt
       .find(
         ({ condition, id: name, node }) => name === id && condition?.name !== 'off' && (node === parts.self || parts.view.isAlive(node)),
       )
-  const run = async (what: Runnable): Promise<StartedWorkload> => {
-    const started = await parts.run(what, options).catch((error: unknown) => Promise.reject(withAdvice(error, findRunning())))
-    const found = started.isNew === false && declared === undefined ? findRunning() : undefined
-    return { ...started, ...withoutUndefined({ ignored: found && ignoredOf(found, options) }) }
-  }
-  if (!isChange && diskImage === undefined && declared?.inline === undefined) {
-    const kept = options.durable === false && declared === undefined && spec.useDisks === undefined ? findRunning() : undefined
-    return kept?.kind === MACHINE_KIND && kept.durable ? asFound(kept, options) : run(plain)
-  }
+  const run = (what: Runnable): Promise<StartedWorkload> =>
+    parts.run(what, options).catch((error: unknown) => Promise.reject(withAdvice(error, findRunning())))
+  if (!isChange && diskImage === undefined && declared?.inline === undefined) return run(plain)
   const bytes = types.isUint8Array(diskImage) ? imageOf(diskImage) : diskImage
   if (bytes !== undefined) checkObject('diskImage', bytes, 'stream')
   const digest = bytes && (await digestOf(bytes, signal ?? new AbortController().signal))
@@ -75,15 +70,12 @@ async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Opt
     return { ...started, ...withoutUndefined({ ignored }) }
   }
   if (running.kind !== MACHINE_KIND) throw nameTaken(id, `it is a program on ${running.node}; end it there`)
-  return asFound(running, options, await change(inline))
+  await parts.requireKept({ id, owner: running.node }, options)
+  return asFound(running, await change(inline))
 }
 
 /** The result of a start that has found its machine on. */
-function asFound(
-  running: PublishedWorkload,
-  options: RunOptions,
-  { ignored, pending }: v.InferOutput<typeof Changed> = {},
-): StartedWorkload {
+function asFound(running: PublishedWorkload, changed: v.InferOutput<typeof Changed>): StartedWorkload {
   const { epoch, id, node: owner, status = 'running' } = running
   return {
     id,
@@ -93,37 +85,8 @@ function asFound(
     epoch,
     owner,
     isNew: false,
-    ...withoutUndefined({ pending, ignored: [ignored, ignoredOf(running, options)].filter(Boolean).join('; ') || undefined }),
+    ...changed,
   }
-}
-
-/** Adds what the start of a container image has not applied, since its machine exists. Only the owner knows which of that differs. */
-export function withKeptImage(started: StartedWorkload, what: Runnable, options: RunOptions, view: FleetView): StartedWorkload {
-  if (started.isNew !== false || !isRecord(what) || what['isImage'] !== true) return started
-  const { id } = started
-  const given = IMAGE_OPTIONS.filter((name) => what[name] !== undefined)
-  const running = view.holders(id).find(({ node }) => node === started.owner)
-  const upgrade = `${id} keeps the image that it has: for another one, run "dwcp upgrade ${id} --image PATH"`
-  const others = running && ignoredOf(running, options, given)
-  return { ...started, ignored: others === undefined ? upgrade : `${upgrade}. ${others}` }
-}
-
-/** Names the options that only a start applies. A start script must also work after a failover, so they are not refused. */
-function ignoredOf(running: PublishedWorkload, options: RunOptions, ofImage: readonly string[] = []): string | undefined {
-  const { demand, domain, durable, nodeLabels, on } = options
-  const { replicas, ...others } = typeof durable === 'object' ? withoutUndefined(durable) : {}
-  const wanted = running.durable?.wanted
-  const isAsAsked = durable ? wanted !== undefined && (replicas ?? wanted - 1) === wanted - 1 : wanted === undefined
-  const names = Object.keys({
-    ...(durable !== undefined && !isAsAsked && { durable }),
-    ...others,
-    ...withoutUndefined({ demand, nodeLabels, domain }),
-  }).concat(ofImage)
-  const parts = [
-    ...(names.length > 0 ? [`it keeps its present "${names.join('", "')}": to change that, stop it and start it with these options`] : []),
-    ...(on === undefined || on === 'auto' || on === running.node ? [] : [`it stays on ${running.node}: migrate it to ${on}`]),
-  ]
-  return parts.length > 0 ? `${running.id} is on, so ${parts.join('; and ')}` : undefined
 }
 
 /** The advice for any workload is to end it, which pulls the plug of a machine. */

@@ -55,7 +55,7 @@ function failedStart(model: Model, { dataMib, rootMib }: Options = model.next): 
 }
 
 /** Matches what a start must say of the options that it does not apply. @param others - Count only if the machine is on. */
-function warningOf(model: Model, { dataMib, rootMib }: Partial<Options>, others: readonly (string | false)[]): unknown {
+function warningOf(model: Model, { dataMib, rootMib }: Partial<Options>): unknown {
   const { next, now, saved } = model
   const isMissing = dataMib === 0 && now.dataMib === 0 && (!isOn(model) || next.dataMib === 0)
   // The run that has taken the disk out keeps quiet about it, so that its own start can be repeated.
@@ -64,7 +64,6 @@ function warningOf(model: Model, { dataMib, rootMib }: Partial<Options>, others:
     (rootMib ?? now.rootMib) < now.rootMib && `root of vm keeps its ${now.rootMib} MiB`,
     (dataMib || now.dataMib) < now.dataMib && `data of vm keeps its ${now.dataMib} MiB`,
     isMissing && !mayBeQuiet && 'no disk data to delete',
-    ...(isOn(model) ? others : []),
   ].filter(Boolean)
   if (parts.length > 0) return expect.stringMatching(parts.join('.*'))
   return isMissing ? expect.toBeOneOf([undefined, 'vm has no disk data to delete']) : undefined
@@ -83,14 +82,13 @@ export const COMMANDS: Readonly<Record<string, (scene: Scene) => Command>> = {
       run: (signal: AbortSignal) => caller.node.run({ machine: 'vm', ...asGiven(change) }, { ...options, signal }),
     }
     const stored = changed(model, change)
-    const ignored = warningOf(model, change, [
-      (replicas ?? model.replicas) !== model.replicas && 'present "durable"',
-      (on ?? model.node) !== model.node && `stays on ${model.node}`,
-    ])
+    const ignored = warningOf(model, change)
     if (!isOn(model)) {
       const after = [started({ ...stored, replicas: replicas ?? model.replicas })]
       return { ...common, answer: { owner: model.node, ignored }, after, halfway: failedStart(model, stored.next) }
     }
+    const isElsewhere = model.replicas === 0 && (on ?? model.node) !== model.node
+    if (isElsewhere || (replicas ?? model.replicas) !== model.replicas) return { ...common, refusal: /runs already|stop it first/ }
     if (model.status === 'paused' && stored.next.word !== model.next.word) return { ...common, refusal: /stands still/ }
     const answer = { pending: pendingOf(stored), ignored }
     return { ...common, answer, after: [stored] }

@@ -9,10 +9,12 @@ import type { QemuProcess } from '../qemu-process.js'
 import { ImageLog } from './image-log.js'
 import { changeSettings, type ImageSettings, SecretsSchema, withChange } from './image-settings.js'
 import type { RestartWatch } from './restart-watch.js'
+import { unlikeOptions } from './same-start.js'
 import type { VersionWatch } from './version-watch.js'
 import { readVersions } from './versions.js'
 
 interface ImageParts {
+  readonly definition: () => { readonly name: string }
   readonly files: MachineFiles
   readonly qemu: QemuProcess
   readonly restarts: RestartWatch | undefined
@@ -32,7 +34,7 @@ const Change = v.object({
  * @param alone - Carries out work that no move and no other order may overlap.
  */
 export function imageOrders(
-  { files, gate, qemu, restarts, versions }: ImageParts,
+  { definition, files, gate, qemu, restarts, versions }: ImageParts,
   alone: (work: () => Promise<object>) => Promise<object>,
 ): NonNullable<HostedWorkload['orders']> {
   const log = new ImageLog(files.directory, qemu)
@@ -45,6 +47,11 @@ export function imageOrders(
       const lines = await log.read()
       if (lines.some((line) => line.includes('""] dwcp: '))) restarts?.look()
       return lines
+    },
+    async 'change-machine'(args) {
+      const { good, settings, state } = await (versions?.read() ?? readVersions(files))
+      const asked = v.parse(v.record(v.string(), v.unknown()), args['inline'])
+      return { unlike: unlikeOptions(asked, definition().name, state === 'failed' ? good : settings) }
     },
     async env(args, signal) {
       const change = v.parse(Change, args)

@@ -52,11 +52,11 @@ export const ORDER_OPERATIONS: Operations = {
   }),
   ...order('change-machine', {
     summary:
-      'Keeps options for the next start of a machine that is on and was made from a disk image. `run-machine` calls it, and `inline` has the options of that.',
+      'Keeps options for the next start of a machine that is on and was made from a disk image. `run-machine` calls it, and `inline` has the options of that. The machine of a container image keeps none, and names those that it has not as `unlike`.',
     isForTenants: false,
     audited: ['workload'],
     args: v.object({ workload: Text, inline: v.record(v.string(), v.unknown(), 'it must be an object') }),
-    result: v.object({ ...Outcome.entries, pending: v.optional(Text), ignored: v.optional(v.string()) }),
+    result: v.object({ ...Outcome.entries, pending: v.optional(Text), ignored: v.optional(v.string()), unlike: v.optional(v.array(Text)) }),
     handle(args, context) {
       const { workload } = args
       const change = context.runtime.table.find(workload)?.orders?.['change-machine']

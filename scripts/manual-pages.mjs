@@ -13,7 +13,13 @@ const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\
  *
  * @type {readonly { page: string, from: string, to: string }[]}
  */
-export const UPGRADE_STEPS = []
+export const UPGRADE_STEPS = [
+  {
+    page: 'docs/guides/monitoring.md',
+    from: `<!-- sh on=east,west,north\nnode -e "fetch('http://$(cat /etc/manual-address):7480/metrics')`,
+    to: `<!-- sh on=east,west,north as=dwcp\nnode -e "fetch('http://$(cat /etc/manual-address):7480/metrics', { headers: { authorization: 'Bearer $(dwcp token create --role viewer)' } })`,
+  },
+]
 
 /** Returns the empty text for a page that is gone. @param {string} page */
 export const todaysPage = (page) => (existsSync(join(root, page)) ? readFileSync(join(root, page), 'utf8') : '')

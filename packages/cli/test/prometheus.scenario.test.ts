@@ -72,9 +72,9 @@ test.skipIf(!isInstalled && process.env['CI'] !== 'true')('Prometheus answers th
   const tlsB = await certify(home, 'b', 0)
   const member = (id: string, ...words: readonly string[]) => startIn(home, 'node', '--node-id', id, '--group', 'a,b,c', ...words)
   const [a, b, c] = await Promise.all([
-    member('a', '--api', apiA, ...tlsA, '--listen', seed),
-    member('b', '--api', apiB, ...tlsB, '--join', seed),
-    member('c', '--api', apiC, ...tlsC, '--join', seed),
+    member('a', '--api', apiA, '--public-metrics', ...tlsA, '--listen', seed),
+    member('b', '--api', apiB, '--public-metrics', ...tlsB, '--join', seed),
+    member('c', '--api', apiC, '--public-metrics', ...tlsC, '--join', seed),
   ])
   await expect.poll(async () => (await fetch(`http://${apiA}/readyz`)).status, WAIT).toBe(200)
   writeFileSync(join(home, 'specs.json'), JSON.stringify({ kind: 'workload', name: 'store', program: 'kv', replicas: 2 }))

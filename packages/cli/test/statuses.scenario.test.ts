@@ -21,7 +21,7 @@ const COUNT_MS = 3000
 
 async function startMember(home: string, id: string, ...words: readonly string[]) {
   const api = `127.0.0.1:${await reservePort()}`
-  const node = await startIn(home, 'node', '--node-id', id, '--group', 'a,b,c', '--plaintext', '--api', api, ...words)
+  const node = await startIn(home, 'node', '--node-id', id, '--group', 'a,b,c', '--plaintext', '--api', api, '--public-metrics', ...words)
   const text = async (...command: readonly string[]): Promise<string> => (await node.dwcp(...command)).stdout
   const json = async (...command: readonly string[]) => JSON.parse(await text(...command, '--json'))
   const metrics = async (): Promise<string> => (await fetch(`http://${api}/metrics`)).text()

@@ -53,7 +53,7 @@ beforeAll(async () => {
   const membership = join(home, 'identity')
   await foundCluster(membership, { cluster: 'lab', nodeId: 'a' })
   const start = await loadServices(
-    { api: { listen: { port: 0 } }, directory: join(home, 'a'), group, membership, security: { plaintext: true } },
+    { api: { listen: { port: 0 }, publicMetrics: true }, directory: join(home, 'a'), group, membership, security: { plaintext: true } },
     { logger, tell, open: () => undefined },
   )
   const module = await buildProgram(join(import.meta.dirname, 'tenant-program.ts'))

@@ -292,13 +292,16 @@ test('beyond loopback, neither the server nor the client does without TLS', asyn
   await fails(createApiClient(api.url.replace('http', 'https')).call('status', {}), 'ERR_GATEWAY_UNREACHABLE', 'speaks no TLS')
 })
 
-test('health needs no token, and metrics need one unless the port is private', async () => {
-  await using proxied = await serveApi(a, { pages, hosts: ['api.test'] })
+test('health needs no token, and metrics need one unless they are made public on a private port', async () => {
+  await using proxied = await serveApi(a, { pages, hosts: ['api.test'], publicMetrics: true })
+  await using exposed = await serveApi(a, { pages, publicMetrics: true })
   const ask = (url: string): Promise<unknown> => Promise.all(['healthz', 'readyz', 'metrics'].map((path) => statusOf(`${url}/${path}`)))
-  expect([await ask(api.url), await ask(proxied.url)]).toEqual([
+  expect([await ask(api.url), await ask(exposed.url), await ask(proxied.url)]).toEqual([
+    [200, 200, 401],
     [200, 200, 200],
     [200, 200, 401],
   ])
+  expect(await (await fetch(`${api.url}/metrics`)).text()).toContain('--public-metrics')
   expect(await statusOf(`${proxied.url}/metrics`, bearer(tokens.viewer))).toBe(200)
   expect(await statusOf(`${api.url}/metrics`, { host: 'other.test' })).toBe(403)
 })

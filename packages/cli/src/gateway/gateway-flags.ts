@@ -21,6 +21,7 @@ export interface GatewayFlags {
   readonly api?: Address
   readonly apiRate?: number
   readonly metricsWorkloads?: number
+  readonly publicMetrics?: boolean
   readonly oidcIssuer?: string
   readonly oidcAudience?: string
   readonly oidcRolesClaim?: string
@@ -50,6 +51,7 @@ const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof Gateway
   maxSockets: ['socket'],
   apiRate: ['api'],
   metricsWorkloads: ['api'],
+  publicMetrics: ['api'],
   oidcIssuer: ['api'],
   oidcAudience: ['oidcIssuer'],
   oidcRolesClaim: ['oidcIssuer'],
@@ -74,6 +76,7 @@ export function addGatewayFlags(command: Command): Command {
     .parsed('--api <[host:]port>', 'serve the HTTP API, /metrics, /healthz and /readyz here', parsePort)
     .parsed('--api-rate <count>', 'how many requests a second each token may send to --api (default: 10000)', wholeNumber(1, 999_999_999))
     .parsed('--metrics-workloads <count>', 'how many workloads /metrics lists, the busiest first (default: 100)', wholeNumber(0, 100_000))
+    .option('--public-metrics', 'let every user of this host read /metrics without a token, if --api is on loopback')
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
     .option('--oidc-audience <name>', 'the audience that those tokens must have')
     .option('--oidc-roles-claim <claim>', 'the claim of those tokens with roles such as dwcp:deployer (default: roles)')
@@ -106,7 +109,10 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
       ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects, sockets }),
     },
     metricsWorkloads: flags.metricsWorkloads,
-    api: api && { listen: api, ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate }) },
+    api: api && {
+      listen: api,
+      ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate, publicMetrics: flags.publicMetrics }),
+    },
   })
 }
 

@@ -1,6 +1,17 @@
 import { channel } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { checkFields, checkObject, checkString, isRecord, numberIn, objectOf, similarWord, warnOfUnknown, withMethods } from '@dwcp/base'
+import {
+  checkBoolean,
+  checkFields,
+  checkObject,
+  checkString,
+  isRecord,
+  numberIn,
+  objectOf,
+  similarWord,
+  warnOfUnknown,
+  withMethods,
+} from '@dwcp/base'
 import type { DwcpNode } from '@dwcp/core'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
@@ -24,6 +35,8 @@ export interface ApiOptions extends GatewayOptions {
   readonly requestsPerSecond?: number
   /** The `pages` of a monitor of `@dwcp/telemetry`. @defaultValue none */
   readonly pages?: Readonly<Record<'/metrics' | '/healthz' | '/readyz', () => Promise<{ status: number; type: string; body: string }>>>
+  /** Serves `/metrics` without a token, on loopback and without `hosts`. Every user of this host can then read it. @defaultValue false */
+  readonly publicMetrics?: boolean
 }
 
 const REQUESTS_PER_SECOND = 10_000
@@ -55,9 +68,15 @@ export async function serveApi(node: DwcpNode, options: ApiOptions = {}): Promis
       oidc: objectOf({ issuer: checkString, audience: checkString }, { rolesClaim: checkString }),
       requestsPerSecond: numberIn({ min: 1 }),
       pages: withMethods('/metrics', '/healthz', '/readyz'),
+      publicMetrics: checkBoolean,
     },
   )
-  warnOfUnknown('serveApi', options, ['listen tls postQuantum hosts clock logger oidc requestsPerSecond pages'], options.logger)
+  warnOfUnknown(
+    'serveApi',
+    options,
+    ['listen tls postQuantum hosts clock logger oidc requestsPerSecond pages publicMetrics'],
+    options.logger,
+  )
   const checkOidc = options.oidc && (await import('./oidc.js')).oidcCheck(options.oidc, options.clock ?? systemClock)
   return openServer({ ...options, node, needsTls: true }, (parts) => apiRoutes(node, { ...options, ...parts }, checkOidc))
 }
@@ -83,6 +102,16 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     return [first, ...further]
   }
 
+  async function requireViewer(request: IncomingMessage): Promise<void> {
+    if (isPrivate && request.headers.authorization === undefined) {
+      if (parts.publicMetrics) return
+      const other = 'or open them to all users of this host with --public-metrics ("publicMetrics" in a program)'
+      throw gatewayError('ERR_GATEWAY_TOKEN', `the metrics name the workloads: send "Authorization: Bearer <token>", ${other}`)
+    }
+    if ((await authenticate(request))[0].tenant !== undefined)
+      throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'the metrics tell of the whole fleet, and are not for tenants')
+  }
+
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method, url = '' } = request
     const [path = '', query] = url.split('?', 2)
@@ -97,9 +126,7 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     }
     if (isRead && pages && (path === '/metrics' || path === '/healthz' || path === '/readyz')) {
       probes.take(request.socket.remoteAddress ?? '')
-      const isChecked = path === '/metrics' && (!isPrivate || request.headers.authorization !== undefined)
-      if (isChecked && (await authenticate(request))[0].tenant !== undefined)
-        throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'the metrics tell of the whole fleet, and are not for tenants')
+      if (path === '/metrics') await requireViewer(request)
       const { status, body, type } = await pages[path]()
       return send(response, status, body, type)
     }

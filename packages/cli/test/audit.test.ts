@@ -10,7 +10,7 @@ const GUIDE = join(import.meta.dirname, '../../../docs/guides/audit.md')
 test('a report fails in all three forms, and an administrator from afar cannot say where backups go', LONG, async () => {
   const home = await openHome()
   const start = (): ReturnType<typeof startIn> =>
-    startIn(home, 'node', '--node-id', 'a', '--group', 'a', '--listen', '127.0.0.1:0', '--api', '0')
+    startIn(home, 'node', '--node-id', 'a', '--group', 'a', '--listen', '127.0.0.1:0', '--api', '0', '--plaintext')
   const a = await start()
   await a.prints('the API is at')
   const [, api = ''] = /the API is at (\S+)/.exec(a.printed()) ?? []

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { reservePort } from '@dwcp/sim'
 import * as v from 'valibot'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { createQemuDriver } from '../driver/qemu-driver.js'
-import { inspectHost } from '../host.js'
-import { MachineSite } from '../machine-site.js'
-import { readHardware } from '../move/requirements.js'
-import { QemuProcess } from '../qemu-process.js'
+import { createQemuDriver } from './driver/qemu-driver.js'
+import { inspectHost } from './host.js'
+import { MachineSite } from './machine-site.js'
+import { readHardware } from './move/requirements.js'
+import { QemuProcess } from './qemu-process.js'
 
 const PCAP_HEADER_BYTES = 24
 

@@ -2,8 +2,8 @@
 // and a live move needs the same hardware on both nodes, so it stays and leads nowhere.
 import { QEMU_COMMAND_MS, unlessAborted } from '@dwcp/base'
 import * as v from 'valibot'
-import type { MachineDefinition } from '../definition.js'
-import type { Qmp } from '../qmp.js'
+import type { MachineDefinition } from './definition.js'
+import type { Qmp } from './qmp.js'
 
 /** QEMU's own default, with `restrict`. The guest still gets an address by DHCP, so its boot does not wait for one. */
 export const CLOSED_CARD: readonly string[] = ['-net', 'nic', '-net', 'user,restrict=on']

@@ -3,14 +3,22 @@ import { type FileHandle, open, realpath, stat } from 'node:fs/promises'
 import { replaceFile, writeAll } from './durable-file.js'
 import { isSystemError } from './error-text.js'
 
+interface WholeFileOptions {
+  readonly force: boolean
+  readonly refuse: (message: string) => Error
+  /** Says that the content is no secret, so that the umask applies, or the mode of the file that is replaced. */
+  readonly isPublic?: boolean
+}
+
 /**
  * Writes a file that appears under its name only when it is complete. After an error nothing is left. Devices and pipes get each part at
- * once. Without `force`, a path that exists is refused with the error that `refuse` makes.
+ * once. Without `force`, a path that exists is refused with the error that `refuse` makes. Only its owner can read it, unless it
+ * `isPublic`.
  */
 export async function writeWholeFile(
   path: string,
   parts: AsyncIterable<Uint8Array>,
-  { force, refuse }: { readonly force: boolean; readonly refuse: (message: string) => Error },
+  { force, isPublic = false, refuse }: WholeFileOptions,
 ): Promise<void> {
   const existing = await statusOf(path)
   if (existing?.isDirectory()) throw refuse(`${path} is a directory: name a file in it`)
@@ -21,7 +29,7 @@ export async function writeWholeFile(
   if (existing !== undefined && !force) throw refuse(`${path} exists; --force replaces it`)
   // For a symbolic link the target is replaced, not the link.
   const target = existing === undefined ? path : await realpath(path)
-  await replaceFile(target, (file) => writeParts(file, parts), { mode: existing?.mode })
+  await replaceFile(target, (file) => writeParts(file, parts), { mode: isPublic ? existing?.mode : (existing?.mode ?? 0o600) & 0o700 })
 }
 
 /** Writes into a device or a pipe, which cannot be replaced like a file. */

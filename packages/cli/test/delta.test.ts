@@ -131,6 +131,15 @@ test('an output may have the longest name there is, and one that is replaced kee
   expect((await readdir(folder)).length).toBe(2)
 })
 
+test('the output of a private input is private, also where it replaces a file that was not', async () => {
+  const [secret, delta, decoded] = ['secret', 'secret.delta', 'secret.decoded'].map((name) => join(home, name)) as [string, string, string]
+  await writeFile(secret, edited, { mode: 0o600 })
+  await writeFile(decoded, '', { mode: 0o644 })
+  await run('delta', 'encode', '--base', older, secret, '-o', delta)
+  await run('delta', 'decode', '--base', older, delta, '-o', decoded, '--force')
+  for (const file of [delta, decoded]) expect((await stat(file)).mode & 0o777).toBe(0o600)
+})
+
 test('a pipe as the output is written into, and stays one', async () => {
   const pipe = join(home, 'pipe')
   const delta = join(home, 'piped.delta')

@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises'
+import { open, stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { disposable, writeWholeFile } from '@dwcp/base'
 import {
@@ -57,7 +57,7 @@ export async function encodeFile(path: string, flags: EncodeFlags): Promise<void
   display.begin(path)
   const onProgress = ({ rawBytes }: { readonly rawBytes: number }): void => display.amount(rawBytes, file?.lengthBytes)
   const pieces = encoder.encode(file ?? process.stdin, { base, signal, lends: true, onProgress })
-  await writeWhole(outputPath, pieces, force)
+  await writeWhole(outputPath, pieces, [path, ...paths], force)
   display.end()
   const totalMs = performance.now() - startedMs
   const { rawBytes, wireBytes, literalBytes, patchBytes, memoryBytes } = encoder.stats()
@@ -84,7 +84,7 @@ export async function decodeFile(path: string, { base: paths, output: outputPath
   const frames = await openParts(path)
   // If the output is refused, nobody reads the file, and so nothing else closes it.
   using _frames = path === STANDARD_STREAM ? undefined : disposable(() => frames.destroy())
-  await writeWhole(outputPath, createDeltaDecoder().decode(frames, { base, signal, onProgress }), force)
+  await writeWhole(outputPath, createDeltaDecoder().decode(frames, { base, signal, onProgress }), [path, ...paths], force)
   display.end()
   const totalMs = performance.now() - startedMs
   output.line(`${formatBytes(rawBytes)} written and verified in ${formatSpeed(rawBytes, totalMs)}`)
@@ -123,10 +123,12 @@ async function openBases(paths: readonly string[]): Promise<readonly DeltaBase[]
   }
 }
 
-/** Writes a file that appears only when it is complete, or the standard output. */
-async function writeWhole(path: string, parts: AsyncIterable<Uint8Array>, force = false): Promise<void> {
+/** Writes a file that appears only when it is complete, or the standard output. It is private unless everybody may read all `inputs`. */
+async function writeWhole(path: string, parts: AsyncIterable<Uint8Array>, inputs: readonly string[], force = false): Promise<void> {
   if (path === STANDARD_STREAM) return writeToStandardOutput(parts)
-  await writeWholeFile(requireUtf8(path), parts, { force, refuse: usageError })
+  const isOpen = async (input: string): Promise<boolean> => input !== STANDARD_STREAM && ((await stat(input)).mode & 0o004) !== 0
+  const isPublic = (await Promise.all(inputs.map(isOpen))).every(Boolean)
+  await writeWholeFile(requireUtf8(path), parts, { force, isPublic, refuse: usageError })
 }
 
 async function openParts(path: string): Promise<Readable> {

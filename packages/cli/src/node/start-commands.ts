@@ -162,7 +162,7 @@ export function addStartCommands(program: Command): void {
       if (!isClassFile(source)) throw usageError(`${source}: give a .ts or .js file whose default export is a class`)
       if (isClassFile(file)) throw usageError(`--output ${file} would replace source code: name a .wasm file`)
       const { module } = await loadProgram(source)
-      await writeWholeFile(file, Readable.from([module]), { force: true, refuse: usageError })
+      await writeWholeFile(file, Readable.from([module]), { force: true, isPublic: true, refuse: usageError })
       output.tell(`${file} has ${formatBytes(module.length)}`, { file, bytes: module.length })
     })
 }

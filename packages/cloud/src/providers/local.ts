@@ -52,7 +52,7 @@ export function localProvider(options: LocalOptions): MachineProvider {
       const script = `(${joins} <token && exec ${runs}) >log 2>&1 &
         trap '' TERM; while [ -e ${power} ]; do sleep 0.2; done; kill 0; wait; rm -rf ${quoted([home])}`
       mkdirSync(home, { recursive: true, mode: 0o700 })
-      writeFileSync(join(home, 'token'), token)
+      writeFileSync(join(home, 'token'), token, { mode: 0o600 })
       writeFileSync(join(home, power), '')
       const shell = spawn('sh', ['-c', script], { cwd: home, detached: true, stdio: 'ignore' })
       shell.unref()

@@ -24,6 +24,7 @@ import { isDomain, keyIdOf, publicKeyOf, rawPublicKey, verifyFor } from './keys.
 import { checkName, checkRights } from './names.js'
 import type { Invitation, InviteOptions, Member, NodeTrust, TrustList, TrustOptions } from './node-trust.js'
 import { hasRecord, openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock, writeRecord } from './record-file.js'
+import { orderOf } from './signed-text.js'
 import { checkStatements } from './statements.js'
 import { changesBetween, invite, type MemberEntry, revoke, TRUST_RECORD, type TrustState, useInvitation } from './trust-state.js'
 
@@ -244,7 +245,29 @@ class DirectoryTrust implements NodeTrust {
     if (this.#keys.size > 2 * this.#snapshot.members.size) this.#keys.clear()
     const { statements } = this.#snapshot
     if (!isDeepStrictEqual(statements, before.statements)) this.#statementStreams.send('', statements)
+    this.#keepRevocations(before)
     return this.#snapshot
+  }
+
+  /** A file that lacks a revocation, or has an earlier admission of a member, is an older copy. It gets back what it lacks. */
+  #keepRevocations(before: TrustSnapshot): void {
+    const { revoked, state } = this.#snapshot
+    const missing = [...before.revoked].filter((id) => !revoked.has(id))
+    const isEarlier = ({ keyId, statement = '' }: MemberEntry): boolean => {
+      const former = before.members.get(keyId)?.statement ?? ''
+      return former !== statement && orderOf(statement) < orderOf(former)
+    }
+    if (state.cluster !== before.state.cluster || (missing.length === 0 && !state.members.some(isEarlier))) return
+    this.#snapshot = { ...this.#snapshot, revoked: new Set([...revoked, ...missing]) }
+    const repair = async (older: TrustState): Promise<readonly [TrustState, undefined]> => {
+      const nowMs = this.#clock.nowMs()
+      let { next } = applyStatements(older, before.authorities, before.statements, nowMs)
+      for (const { keyId } of next.members) if (missing.includes(keyId)) next = revoke(next, keyId, nowMs)
+      return [next, undefined]
+    }
+    this.#update(repair).catch((error: unknown) =>
+      this.#logger.error({ error }, 'an older trust store was put back, and cannot be repaired'),
+    )
   }
 
   #keyOf({ publicKey }: MemberEntry): KeyObject {

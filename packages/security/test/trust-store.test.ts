@@ -41,6 +41,20 @@ test('a revoked node is refused at once, tells who listens, and its key never co
   expect(trust.authenticate(chainOf(anew.credentials()), clock.nowMs()).keyId).toBe(anew.keyId)
 })
 
+test('an older copy of the file admits no member that was revoked since, and is repaired', async () => {
+  const { trust, clock, directory, join: joinCluster } = await cluster()
+  const a = await joinCluster('a')
+  const older = readFileSync(join(directory, 'trust'))
+  await trust.revoke('a')
+  writeFileSync(join(directory, 'trust'), older)
+  expect(() => trust.authenticate(chainOf(a.credentials()), clock.nowMs())).toThrow(
+    expect.objectContaining({ code: 'ERR_SECURITY_REVOKED' }),
+  )
+  await expect.poll(() => trust.list().members, { timeout: 10_000 }).toEqual([])
+  using restarted = await openTrustStore(directory, { clock })
+  expect(restarted.list().revoked).toMatchObject([{ nodeId: 'a' }])
+})
+
 test('a change by another process is told within the poll, without anybody asking', async () => {
   const { trust, clock, directory, join: joinCluster } = await cluster()
   const { keyId } = await joinCluster('a')

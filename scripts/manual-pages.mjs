@@ -15,6 +15,12 @@ const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\
  */
 export const UPGRADE_STEPS = [
   {
+    page: 'docs/guides/recovery.md',
+    from: '--identity identity --passphrase-file passphrase --yes',
+    to: '--identity identity --passphrase-file passphrase --rights restore --yes',
+  },
+
+  {
     page: 'docs/guides/monitoring.md',
     from: `<!-- sh on=east,west,north\nnode -e "fetch('http://$(cat /etc/manual-address):7480/metrics')`,
     to: `<!-- sh on=east,west,north as=dwcp\nnode -e "fetch('http://$(cat /etc/manual-address):7480/metrics', { headers: { authorization: 'Bearer $(dwcp token create --role viewer)' } })`,

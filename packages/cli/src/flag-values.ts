@@ -36,3 +36,8 @@ export function parseResources(text: string, flag: string): Partial<NodeResource
 }
 
 export const parsePath = (text: string): string => resolve(text)
+
+export function parseRights(text: string): 'restore' | 'drop' {
+  if (text !== 'restore' && text !== 'drop') throw usageError(`--rights ${text}: write restore or drop`)
+  return text
+}

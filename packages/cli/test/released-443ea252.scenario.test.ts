@@ -94,7 +94,9 @@ test('a cluster has its specs, its token, its audit log and the record of its ha
 
 test('a backup that builds on an earlier one is restored into an empty cluster', LONG, async () => {
   const { dwcp, room } = await startMember('empty')
-  expect(await dwcp('backup', 'restore', '--from', join(stored, 'backups'), '--yes')).toMatchObject({ status: 0 })
+  expect(
+    await dwcp('backup', 'restore', '--from', join(stored, 'backups'), '--rights', 'restore', '--handed-over', 'none', '--yes'),
+  ).toMatchObject({ status: 0 })
   expect(await room('red').describe()).toEqual(described(['ann', 'bob']))
   expect((await dwcp('kv', 'get', 'colour')).stdout).toBe('red\n')
 })

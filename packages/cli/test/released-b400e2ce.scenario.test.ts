@@ -74,7 +74,7 @@ describe('a group with tenants', () => {
     const port = await reservePort()
     const backup = ['--from', pathOf('backups'), '--passphrase-file', pathOf('passphrase'), '--yes']
     const empty = await startLeader('empty', '--api', `127.0.0.1:${port}`)
-    await empty.output('backup', 'restore', ...backup)
+    await empty.output('backup', 'restore', ...backup, '--rights', 'restore')
     await expectTill(empty, 500)
     expect(await rightsAt(port)).toEqual(RIGHTS)
     expect(await empty.output('kv', 'get', 'shop/hours')).toBe('9-17\n')

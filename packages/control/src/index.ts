@@ -1,6 +1,7 @@
 export type { AuditCheck, AuditEvidence } from './audit/report.js'
 export { type RestoreAuthorityOptions, restoreAuthority } from './backup/authority.js'
-export type { BackupReport, InPlaceReport } from './backup/backups.js'
+export type { InPlaceReport } from './backup/backups.js'
+export type { BackupReport } from './backup/report.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
 export {
   type ApplyOptions,

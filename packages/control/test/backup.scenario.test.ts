@@ -12,7 +12,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import { IS_WHOLE } from '@dwcp/sim'
@@ -177,25 +177,31 @@ test('each damage to a backup is refused before anything changes, and the author
   writeFileSync(passphraseFile, 'short\n')
   await fails(call(a, 'run', { to, passphraseFile }), '12 characters or more')
   writeFileSync(passphraseFile, '\ufeffcorrect horse battery\r\n')
+  const namesIn = (id: string): string[] => readdirSync(join(to, id)).map((name) => join(id, name))
+  const plain = await call(a, 'run', { to })
+  const sealedBase = await call(a, 'run', { to, passphraseFile })
   const { id } = await call(a, 'run', { to, passphraseFile })
-  const names = readdirSync(join(to, id)).map((name) => join(id, name))
-  for (const name of names) expect(readFileSync(join(to, name), 'latin1')).not.toContain('PRIVATE KEY')
+  for (const name of namesIn(id)) expect(readFileSync(join(to, name), 'latin1')).not.toContain('PRIVATE KEY')
 
   const empty = await new Members('x').start('x')
   const from = join(members.home, 'copy')
-  const base = join(first.id, readdirSync(join(to, first.id)).find((name) => name.startsWith('workload')) ?? '')
+  const baseIn = (backup: string): string => namesIn(backup).find((name) => name.includes('workload')) ?? ''
   const flip = (path: string): void =>
     writeFileSync(
       path,
       readFileSync(path).map((byte, at, all) => (at === all.length >> 2 ? byte ^ 1 : byte)),
     )
-  for (const name of [...names, base])
-    for (const damage of [rmSync, flip, (path: string) => truncateSync(path, statSync(path).size >> 1)]) {
-      cpSync(to, from, { recursive: true })
-      damage(join(from, name))
-      await fails(call(empty, 'restore', { from }), name.endsWith('manifest.json') ? id : name, 'ERR_CONTROL_BACKUP_DAMAGED')
-    }
-  await fails(call(a, 'drill', { from }), 'workload/cart', 'ERR_CONTROL_BACKUP_DAMAGED')
+  const refuses = async (name: string, damage: (path: string) => void, order: object): Promise<void> => {
+    cpSync(to, from, { recursive: true })
+    damage(join(from, name))
+    const named = name.endsWith('manifest.json') ? dirname(name) : name
+    await fails(call(empty, 'restore', { from, ...order }), named, 'ERR_CONTROL_BACKUP_DAMAGED')
+  }
+  const damages = [rmSync, flip, (path: string) => truncateSync(path, statSync(path).size >> 1)]
+  for (const name of [...namesIn(plain.id), baseIn(first.id)]) for (const damage of damages) await refuses(name, damage, { at: plain.time })
+  // Each of these derives a key, which is slow on purpose.
+  for (const name of [baseIn(id), baseIn(sealedBase.id)]) await refuses(name, flip, { passphraseFile })
+  await fails(call(a, 'drill', { from, passphraseFile }), 'workload/cart', 'ERR_CONTROL_BACKUP_DAMAGED')
   expect(a.control.stats().backups).toContainEqual({ kind: 'drill', tenant: '', hasFailed: true, succeededMs: 0 })
   expect([await empty.node.ownership.grants(), empty.node.state.counter('visits').get()]).toEqual([[], 0])
   expect(await (await empty.node.kv).get(empty.node.backups.restoringKey)).toBeUndefined()
@@ -231,7 +237,6 @@ test('a schedule that leaves the authority out says so, and fails the audit if i
   using tls = await openIdentity(identity)
   using trust = await openTrustStore(identity)
   const a = await members.start('a', { tls, trust, membership: identity, plaintext: false })
-  // Without a secret, the passphrase has no use on this node, and the backup fails.
   await a.node.run(counter(1), { id: 'cart', durable: true })
   await a.node.operations.call('secret.set', { workload: 'cart', secrets: { KEY: 'a secret value' } })
   const spec = { kind: 'backup', name: 'hourly', to: join(members.home, 'backups'), every: '1h', node: 'a' } as const

@@ -53,11 +53,11 @@ const NAMESAKES: Readonly<Record<string, (site: Site) => Promise<() => Promise<u
     await a.control.apply([schedule('daily', to)], { wait: true })
     return () => backup(a, 'run', { to, keep: 1 })
   },
-  async 'a later tenant of the same name'({ a, to }) {
+  async 'a tenant that was deleted and restored'({ a, to }) {
     await a.control.apply([{ kind: 'tenant', name: 'shop' }])
     await backup(a, 'run', { to, tenant: 'shop' })
     await a.control.delete('shop', { kind: 'tenant' })
-    await a.control.apply([{ kind: 'tenant', name: 'shop' }])
+    await backup(a, 'restore-in-place', { from: to, tenant: 'shop' })
     return () => backup(a, 'run', { to, tenant: 'shop', keep: 1 })
   },
   async 'this version, after an earlier one'({ a, to }) {

@@ -7,6 +7,33 @@ import type { BackupReport } from '../src/index.ts'
 import { call, type Host, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members, stateOf } from './members.ts'
 
+test('with a passphrase, the disks of a machine and their changes are encrypted, and come back', OPTIONS, async () => {
+  const members = new Members('a')
+  const a = await startHost(members, 'a')
+  const to = join(members.home, 'backups')
+  const passphraseFile = join(members.home, 'passphrase')
+  writeFileSync(passphraseFile, 'correct horse battery')
+  a.define({ disks: [{ size: '4MiB' }] })
+  await eventually(() => a.control.apply([{ kind: 'workload', name: 'db', machine: 'db' }]))
+  await eventually(async () => expect(await stateOf(a, 'db')).toMatch(/^running/))
+  const { onDisk } = await openMonitor(a)
+  await onDisk(0, 'write -P 65 0 1M')
+  const first = await eventually(() => call(a, 'run', { to, passphraseFile }))
+  for (const command of ['write -P 65 2M 4k', 'flush']) await onDisk(0, command)
+  const second = await call(a, 'run', { to, passphraseFile })
+  expect(second.storedBytes).toBeLessThan(MIB / 10)
+  for (const { id } of [first, second])
+    for (const name of readdirSync(join(to, id))) expect(readFileSync(join(to, id, name)).includes('A'.repeat(64))).toBe(false)
+  await call(a, 'drill', { passphraseFile })
+
+  // The changes alone would be useless on a damaged base.
+  const base = join(to, first.id, readdirSync(join(to, first.id)).find((name) => name.startsWith('workload')) ?? '')
+  writeFileSync(base, readFileSync(base).fill(0, 100, 200))
+  await call(a, 'run', { to, passphraseFile })
+  await call(a, 'restore', { from: to, workload: 'db', as: 'copy', passphraseFile })
+  expect(hash('sha256', a.read('copy', 'disk-0.qcow2'))).toBe(hash('sha256', a.read('db', 'disk-0.qcow2')))
+})
+
 test('a machine is backed up on and off, later by its changes, and comes back whole on an empty host', OPTIONS, async () => {
   const old = new Members('a', 'b')
   const a = await startHost(old, 'a')

@@ -169,7 +169,9 @@ test('the key of the secrets enters a backup only under its passphrase', LONG, a
   expect(await whole.program<Greeter>('room').isKey(reversed(SECRET))).toBe(true)
 
   const { node: keyless } = await new Members('y').start('y')
-  expect(((await keyless.operations.call('backup.restore', order)) as BackupReport).note).toContain('no passphrase was given')
+  expect(((await keyless.operations.call('backup.restore', { ...order, from: plain })) as BackupReport).note).toContain(
+    'the backup lacks their key',
+  )
   await keyless.run(module, { id: 'room' })
   await eventually(async () => expect((await linesOf(keyless, 'room'))[0]?.text).toContain('y cannot open the secret KEY of room'))
   const problems = async () => ((await keyless.operations.call('status', {})) as { problems: object[] }).problems

@@ -1,7 +1,11 @@
 import { createHash } from 'node:crypto'
+import type { KvStatus, Signalled } from './engine.js'
 import { KvWriter } from './kv-codec.js'
 import { KvError } from './kv-error.js'
-import { END, framed, INCOMING } from './snapshot.js'
+import type { Version } from './packed-keys.js'
+import type { KvEntry } from './reply.js'
+import { isWithin, type Selection, spanOf } from './selection.js'
+import { END, framed, INCOMING, LEAP, rewriteBackup, SnapshotReader } from './snapshot.js'
 
 /** Adds a digest of the backup to its end, in the form of an unfinished restore, which all stores ignore, also older ones. */
 export function* sealed(frames: Iterable<Uint8Array>): Generator<Uint8Array, void, undefined> {
@@ -11,6 +15,74 @@ export function* sealed(frames: Iterable<Uint8Array>): Generator<Uint8Array, voi
     yield frame
   }
   yield sealOf(hash.digest())
+}
+
+/** What a restore leaves as it is. */
+export interface Kept {
+  /** These keys keep the values that they have now, or stay absent. The backup is then held in memory. */
+  readonly keep?: readonly Selection[]
+  /** These do too, but are deleted if the backup lacks them. */
+  readonly keepIfInBackup?: readonly Selection[]
+  /** The store keeps its `administrators` and `access`, if it has any. */
+  readonly keepsAccess?: boolean
+}
+
+interface Present {
+  status(options: Signalled): Promise<KvStatus>
+  range(selection: Selection, options: Signalled & { revision: number }): Promise<{ entries: readonly KvEntry[]; isMore: boolean }>
+}
+
+/** Puts what is kept into a backup. It is read last, so that a change which is made while the rest is sent counts too. */
+export async function* withKept(
+  kv: Present,
+  backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { keep = [], keepIfInBackup = [], keepsAccess, ...options }: Kept & Signalled,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const check = new BackupCheck()
+  const reader = new SnapshotReader()
+  for await (const bytes of backup) {
+    check.push(bytes)
+    reader.push(bytes)
+  }
+  check.finish()
+  const state = reader.finish()
+  const present = await kv.status(options)
+  const { access = [], administrators = [] } = present.settings ?? {}
+  const settings = keepsAccess && administrators.length > 0 ? { ...state.settings, access, administrators } : state.settings
+  // No key may be newer than the backup that it is in.
+  const latest = Math.max(state.revisions.revision, present.revision + LEAP)
+  state.revisions.continueAt(latest)
+  const all = [...keep, ...keepIfInBackup]
+  const keys = new Set(all.filter((selection) => typeof selection === 'string'))
+  const spans = all.filter((selection) => typeof selection !== 'string').map(spanOf)
+  const conditional = keepIfInBackup.map(spanOf)
+  async function* kept(): AsyncGenerator<Version, void, undefined> {
+    for await (const entry of entriesOf(kv, all, options))
+      if (state.revisions.get(entry.key)?.value !== undefined || !conditional.some((span) => isWithin(entry.key, span))) yield entry
+  }
+  const isKept = (key: string): boolean => keys.has(key) || spans.some((span) => isWithin(key, span))
+  const hash = createHash('sha256')
+  for await (const frame of rewriteBackup({ ...state, settings }, isKept, kept())) {
+    hash.update(frame)
+    yield frame
+  }
+  yield sealOf(hash.digest())
+}
+
+/** Keys with a lease are left out, since a restore ends their leases. */
+async function* entriesOf(kv: Present, selections: readonly Selection[], options: Signalled): AsyncGenerator<Version, void, undefined> {
+  const { revision } = await kv.status(options)
+  const seen = new Set<string>()
+  for (const selection of selections)
+    for (let rest: Selection | undefined = selection; rest !== undefined; ) {
+      const { entries, isMore } = await kv.range(rest, { ...options, revision })
+      for (const entry of entries) {
+        if (entry.lease === 0 && !seen.has(entry.key)) yield entry
+        seen.add(entry.key)
+      }
+      const { to } = spanOf(selection)
+      rest = isMore ? { from: `${entries.at(-1)?.key}\0`, ...(to !== undefined && { to }) } : undefined
+    }
 }
 
 const NAME = 'SHA-256 of this backup'

@@ -1,7 +1,7 @@
 import { checkArray, checkBytes, checkInteger, checkIterable, checkObject, checkOneOf } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { KV_DEFAULTS, type KvSettings } from './access.js'
-import { BackupCheck } from './backup.js'
+import { BackupCheck, type Kept, withKept } from './backup.js'
 import {
   bytesOf,
   checkedKey,
@@ -194,14 +194,16 @@ export class Kv implements AsyncDisposable {
    */
   async restore(
     backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-    options: Signalled & { readonly dryRun?: boolean } = {},
+    options: Signalled & Kept & { readonly dryRun?: boolean } = {},
   ): Promise<void> {
     checkIterable('backup', backup)
     checkOptions(options)
+    const { dryRun, ...kept } = options
+    const pieces = kept.keep?.length || kept.keepIfInBackup?.length || kept.keepsAccess ? withKept(this, backup, kept) : backup
     const id = crypto.randomUUID()
     const check = new BackupCheck()
     // A dry run reads here what the members would.
-    const reader = options.dryRun ? new SnapshotReader() : undefined
+    const reader = dryRun ? new SnapshotReader() : undefined
     let part = 0
     const send = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
       if (reader !== undefined) return
@@ -209,7 +211,7 @@ export class Kv implements AsyncDisposable {
       part += 1
     }
     try {
-      for await (const bytes of backup) {
+      for await (const bytes of pieces) {
         checkBytes('each piece of a backup', bytes)
         check.push(bytes)
         reader?.push(bytes)

@@ -67,6 +67,24 @@ export function writeSnapshot(state: KvState, revision?: number): Generator<Uint
   return frames({ ...state, ...revisions.capture(revision), leases: leases.all(), lastId, latest, compacted, isBackup })
 }
 
+/** Writes a backup that was read once more, except for its digest, with other keys in the place of those that `isReplaced`. */
+export async function* rewriteBackup(
+  state: KvState,
+  isReplaced: (key: string) => boolean,
+  replacements: AsyncIterable<Version>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const { leases, revisions } = state
+  const { base, history } = revisions.capture(revisions.revision)
+  function* rest(): Generator<Version, void, undefined> {
+    for (const version of base) if (!isReplaced(version.key)) yield version
+  }
+  const head = { lastId: leases.lastId, latest: revisions.revision, compacted: revisions.revision, isBackup: true }
+  yield* frames({ ...state, ...head, base: rest(), history, leases: leases.all() })
+  const writer = new KvWriter()
+  for await (const version of replacements) if (isFull(writeVersion(writer, version))) yield takeFrame(writer)
+  if (writer.length > 0) yield takeFrame(writer)
+}
+
 /** This is no inner function, because V8 would compile such a generator anew for each snapshot. */
 function* frames({ base, history, incoming, isBackup, leases, partial, ...head }: Captured): Generator<Uint8Array, void, undefined> {
   const writer = new KvWriter().number(HEADER).number(FORMAT).number(head.nowMs).number(head.lastId)

@@ -7,6 +7,7 @@ import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { isApi } from '../control/control-socket.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { usageError } from '../errors.js'
+import { parseRights } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
 import { outputFor } from '../output.js'
 import { checkNodeId } from '../state-directory.js'
@@ -64,19 +65,27 @@ export function addClusterCommand(program: Command): void {
     })
   addMemberFlags(cluster.command('restore'), BACKUP_TIMEOUT_MS)
     .description(
-      'Replaces the whole content of the key-value store by a backup, for all members at once. All that was written since is lost.',
+      'Replaces the whole content of the key-value store by a backup, for all members at once. All that was written since is lost, but no right that was taken away comes back.',
     )
     .argument('<file>')
+    .option(
+      '--rights <choice>',
+      'restore: also go back to the tokens, secrets, peers and tenants of the backup (default: drop)',
+      parseRights,
+    )
     .yes()
     .dryRun()
-    .action(async (name: string, flags: MemberFlags & ConfirmFlags) => {
+    .action(async (name: string, flags: MemberFlags & ConfirmFlags & { readonly rights?: string }) => {
       const file = resolve(name)
+      const { rights } = flags
+      const kept =
+        rights === 'restore' ? '' : '. Tokens, secrets, peers and tenants that have gone since come back only with --rights restore'
       await confirmLoss(flags, {
-        preview: () => callOperation('kv.restore', { file, dryRun: true }, flags),
+        preview: () => callOperation('kv.restore', { file, rights, dryRun: true }, flags),
         question: 'Replace the whole store, and lose all that was written since the backup?',
         declined: 'nothing was restored',
       })
-      return runOperation('kv.restore', { file }, flags, `the store is as it was in ${file}`)
+      return runOperation('kv.restore', { file, rights }, flags, `the store is as it was in ${file}${kept}`)
     })
 }
 
@@ -146,13 +155,13 @@ async function switchProtocol(protocol: 'raft' | 'pbft', flags: ChangeFlags, { o
 async function carryBackup(
   member: ReachedMember,
   op: string,
-  { dryRun, file, force }: ControlArguments,
+  { dryRun, file, force, rights }: ControlArguments,
   options: { readonly signal: AbortSignal; readonly timeout: number },
 ): Promise<unknown> {
   if (op === 'kv.restore') {
     const refuse = (message: string): Error => usageError(`${message} of --api: restore it on a member's machine`)
     const bytes = await readFileLimited(String(file), { maxBytes: MAX_UPLOAD_BYTES, refuse })
-    return ask(member, 'kv.import', { bytes: bytes.toString('base64'), dryRun }, options)
+    return ask(member, 'kv.import', { bytes: bytes.toString('base64'), dryRun, rights }, options)
   }
   async function* download(): AsyncIterable<Uint8Array> {
     const parts = new PassThrough()

@@ -5,6 +5,7 @@ import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
 import { cliError, usageError } from '../errors.js'
+import { parsePath } from '../flag-values.js'
 import type { Output } from '../output.js'
 import { parseDuration, wholeNumber } from '../units.js'
 import { callWithPlace, parsePlace, parseTime } from './backup-command.js'
@@ -35,6 +36,7 @@ export function addAuditCommand(program: Command): void {
     .parsed('--limit <number>', 'how many, up to 10000', wholeNumber(1, 10_000), 50)
     .option('--from <place>', 'read the log of the last backup at this place', parsePlace)
     .option('--at <time>', 'read the log of the last backup before this time, such as 2030-01-31T12:00Z', parseTime)
+    .option('--passphrase-file <file>', 'the file with the passphrase of that backup (default: that of its spec)', parsePath)
     .action(printList)
   addControlFlags(audit.command('verify'))
     .description(

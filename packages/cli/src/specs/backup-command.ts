@@ -7,7 +7,7 @@ import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
 import { usageError } from '../errors.js'
-import { parsePath } from '../flag-values.js'
+import { parsePath, parseRights } from '../flag-values.js'
 import { harmless } from '../harmless.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, outputFor, printNotice } from '../output.js'
@@ -27,6 +27,8 @@ interface BackupFlags extends DirectoryFlags, DryRunFlags {
   readonly as?: string
   readonly identity?: string
   readonly inPlace?: boolean
+  readonly rights?: 'restore' | 'drop'
+  readonly handedOver?: Readonly<Record<string, string>>
   readonly yes?: boolean
 }
 
@@ -52,14 +54,14 @@ export function addBackupCommand(program: Command): void {
   const choosing = (name: string): Command =>
     reading(name)
       .option('--at <time>', 'take the last backup before this time, such as 2030-01-31T12:00Z', parseTime)
-      .option('--passphrase-file <file>', 'the file with the passphrase of the keys of the authority and the secrets', parsePath)
+      .option('--passphrase-file <file>', 'the file with the passphrase of the backup (default: that of its spec)', parsePath)
 
   addControlFlags(backup.command('run'))
     .description('Takes a backup while everything runs. If it would lack anything, it fails and says what.')
     .option('--to <place>', `${PLACE} (default: as the backup spec says)`, parsePlace)
     .option(
       '--passphrase-file <file>',
-      'include the keys of the authority and the secrets, encrypted with the first line of this file',
+      'encrypt the backup with the first line of this file, and include the keys of the authority and the secrets',
       parsePath,
     )
     .parsed('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber(1, 999_999))
@@ -84,8 +86,20 @@ export function addBackupCommand(program: Command): void {
       '--identity <directory>',
       'restore only the authority: into the identity of a member, or with its own identity into an empty directory',
     )
+    .option(
+      '--rights <choice>',
+      'restore or drop the tokens, peers and members of the backup, which may have been revoked since',
+      parseRights,
+    )
+    .conflicts('workload', 'inPlace')
+    .option(
+      '--handed-over <list>',
+      'the programs that other clusters have taken since, such as cart=paris,till=rome; or none',
+      parseHandedOver,
+    )
+    .conflicts('workload', 'inPlace', 'identity')
     .option('--in-place', 'replace the present state of --workload, or else the state and the keys of --tenant')
-    .conflicts('as', 'identity', 'passphraseFile')
+    .conflicts('as', 'identity')
     .option('--dry-run', 'with --in-place: only print what would be replaced')
     .yes('do not ask; a script needs this')
     .action((flags: BackupFlags) => (flags.inPlace ? restoreInPlace(flags) : restore(flags)))
@@ -101,11 +115,9 @@ async function backUp(flags: BackupFlags): Promise<void> {
 }
 
 async function restore(flags: BackupFlags): Promise<void> {
-  const { as, at, from, identity, passphraseFile, workload } = flags
+  const { as, at, from, identity, passphraseFile, rights, workload } = flags
   if (flags.dryRun) throw usageError('--dry-run needs --in-place')
   if (as !== undefined && workload === undefined) throw usageError('--as needs --workload')
-  if (workload !== undefined && passphraseFile !== undefined)
-    throw usageError('--passphrase-file is for a whole cluster, and excludes --workload')
   if (identity === undefined) {
     await confirmRestore(flags)
     const done = (one: BackupReport): string =>
@@ -117,7 +129,7 @@ async function restore(flags: BackupFlags): Promise<void> {
   // A member that gains the authority starts nothing a second time.
   if (!(await import('@dwcp/core')).hasTrustStore(identity)) await confirmRestore(flags)
   using signal = listenForInterruption()
-  const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, signal })
+  const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, rights, signal })
   const output = outputFor(flags.json)
   output.tell(`${identity} is the identity of ${restored.node}, and holds the authority, as in ${restored.id}`, restored)
 }
@@ -214,6 +226,12 @@ function contentOf({ bytes, machines = [], workloads }: BackupReport): string {
   // A machine may be a durable workload too.
   const noun = machines.length > 0 ? 'durable program' : 'durable workload'
   return `${formatBytes(bytes)} with ${counted(workloads.length - machines.length, noun)}${more}`
+}
+
+function parseHandedOver(text: string): Readonly<Record<string, string>> {
+  const pairs = text === 'none' ? [] : text.split(',').map((pair) => pair.split('='))
+  if (pairs.some((pair) => pair.length !== 2 || pair.includes(''))) throw usageError(`--handed-over ${text}: write NAME=CLUSTER,… or none`)
+  return Object.fromEntries(pairs)
 }
 
 export function parsePlace(text: string): string {

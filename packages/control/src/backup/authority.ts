@@ -1,27 +1,35 @@
-import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto'
+import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { checkObject, checkString, makeDirectory, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
-import { enroll, hasTrustStore, installBundle, openIdentity } from '@dwcp/core'
-import { adoptAuthority, type GroupSettings, updateGroupSettings } from '@dwcp/core/security'
+import {
+  checkObject,
+  checkOneOf,
+  checkString,
+  makeDirectory,
+  readFileLimited,
+  renameOver,
+  replaceFile,
+  syncDirectory,
+  system,
+} from '@dwcp/base'
+import { enroll, hasTrustStore, installBundle, openIdentity, openTrustStore, revokeMember } from '@dwcp/core'
+import { adoptAuthority, updateGroupSettings } from '@dwcp/core/security'
 import { isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
-import { hasPart } from './manifest.js'
+import { keyFrom, NONCE_BYTES, SALT_BYTES, TAG_BYTES, wrongPassphrase } from './encryption.js'
+import { hasPart, type Manifest } from './manifest.js'
 import { Place } from './place.js'
+import { askForRights, type RightsChoice } from './since-backup.js'
 import { restoreFrom } from './sound-backup.js'
 
 /** The identity of the holder goes along, since the trust store admits others only by the word of a member. */
 const FILES = ['authority', 'trust', 'identity', 'certificate'] as const
 const Files = v.record(v.picklist(FILES), v.string())
 export const LIMIT: { readonly maxBytes: number } = { maxBytes: 1 << 30 }
-const SALT_BYTES = 16
-const NONCE_BYTES = 12
-const TAG_BYTES = 16
-const PASSPHRASE_LENGTH_MIN = 12
 
 /** Encrypts the directory of an identity that holds the authority. */
 export async function sealAuthority(directory: string, passphraseFile: string): Promise<Uint8Array> {
@@ -57,7 +65,7 @@ async function unseal<Content>(file: string, passphraseFile: string, schema: v.G
       parseJson(Buffer.concat([decipher.update(sealed.subarray(SALT_BYTES + NONCE_BYTES, -TAG_BYTES)), decipher.final()])),
     )
   } catch {
-    throw backupError(`the passphrase in ${passphraseFile} is not the one of this backup`)
+    throw wrongPassphrase(passphraseFile)
   }
 }
 
@@ -68,6 +76,8 @@ export interface RestoreAuthorityOptions {
   /** Takes the last backup before this time. @defaultValue the last one */
   readonly at?: string | undefined
   readonly passphraseFile: string
+  /** Whether the other members of the backup's trust store stay admitted, or are revoked. A new identity needs it if there are any. */
+  readonly rights?: RightsChoice | undefined
   readonly signal?: AbortSignal | undefined
 }
 
@@ -84,25 +94,29 @@ export async function restoreAuthority(
 ): Promise<{ readonly id: string; readonly node: string }> {
   checkString('directory', directory)
   checkObject('options', options)
-  const { at, from, passphraseFile, signal = new AbortController().signal } = options
+  const { at, from, passphraseFile, rights, signal = new AbortController().signal } = options
   checkString('from', from)
   checkString('passphraseFile', passphraseFile)
+  if (rights !== undefined) checkOneOf('rights', rights, ['restore', 'drop'])
   const isMember = hasTrustStore(directory)
   if (!isMember && existsSync(directory) && (await readdir(directory)).length > 0)
     throw backupError(`${directory} is not empty: an identity is never replaced`)
   const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
   await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
-  const { added, files, id, node } = await restoreFrom(new Place(from, { work, signal }), { at }, async (backup) => {
+  const { added, files, id, node } = await restoreFrom(new Place(from, { work, passphraseFile, signal }), { at }, async (backup) => {
     const { manifest } = backup
     if (!hasPart(manifest, 'authority'))
       throw backupError(
         `the backup ${manifest.id} was taken without a passphrase, so it has no authority: choose another one with --at, or make a new cluster with dwcp trust init`,
       )
-    for (const { name } of manifest.parts) await backup.file(name)
+    for (const { name } of manifest.parts) await backup.verify(name)
     return { ...manifest, files: await openAuthority(await backup.file('authority'), passphraseFile) }
   })
   if (isMember) return { id, node: await addAuthority(directory, files) }
-  await writeIdentity(directory, files, added)
+  await writeIdentity(directory, files, async (draft) => {
+    await settleMembers(draft, { id, node }, rights)
+    if (added !== undefined) await updateGroupSettings(draft, { added })
+  })
   return { id, node }
 }
 
@@ -118,8 +132,25 @@ async function addAuthority(directory: string, { authority = '' }: Readonly<Reco
   return identity.nodeId
 }
 
+/** The trust store of a backup still admits each member that was revoked later. */
+async function settleMembers(
+  directory: string,
+  { id, node }: Pick<Manifest, 'id' | 'node'>,
+  rights: RightsChoice | undefined,
+): Promise<void> {
+  using trust = await openTrustStore(directory)
+  const others = trust.list().members.filter(({ nodeId }) => nodeId !== node)
+  if (others.length === 0 || rights === 'restore') return
+  if (rights === undefined) throw backupError(askForRights(id, others.map(({ nodeId }) => nodeId).join(', ')))
+  for (const { keyId } of others) await revokeMember(directory, keyId)
+}
+
 /** A failure leaves none of the keys behind. What a killed command leaves has a name that its repetition knows. */
-async function writeIdentity(directory: string, files: Readonly<Record<string, string>>, added?: GroupSettings['added']): Promise<void> {
+async function writeIdentity(
+  directory: string,
+  files: Readonly<Record<string, string>>,
+  finish: (draft: string) => Promise<void>,
+): Promise<void> {
   const parent = dirname(resolve(directory))
   // Windows cannot rename onto a folder, and the one that the user has made may have the access list that guards the keys.
   const isInPlace = !system().hasModes && existsSync(directory)
@@ -131,26 +162,11 @@ async function writeIdentity(directory: string, files: Readonly<Record<string, s
   }
   try {
     for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
-    if (added !== undefined) await updateGroupSettings(draft, { added })
+    await finish(draft)
     if (!isInPlace) await renameOver(draft, directory)
   } catch (error) {
     for (const path of isInPlace ? FILES.map((name) => join(draft, name)) : [draft]) await rm(path, { recursive: true, force: true })
     throw error
   }
   await syncDirectory(parent)
-}
-
-/** The passphrase is the first line of the file, whichever editor has written it. */
-async function keyFrom(file: string, salt: Uint8Array): Promise<Buffer> {
-  const bytes = await readFileLimited(file, { maxBytes: 4096 })
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf8'
-  const [passphrase = ''] = new TextDecoder(encoding)
-    .decode(bytes)
-    .normalize()
-    .split(/[\r\n]/)
-  if (passphrase.length < PASSPHRASE_LENGTH_MIN)
-    throw backupError(`the first line of ${file} must be a passphrase of ${PASSPHRASE_LENGTH_MIN} characters or more`)
-  return new Promise((done, fail) =>
-    scrypt(passphrase, salt, 32, { N: 2 ** 17, maxmem: 256 << 20 }, (error, key) => (error ? fail(error) : done(key))),
-  )
 }

@@ -16,39 +16,16 @@ import { RecordSchema } from '../store/audit-log.js'
 import { createdAt, lastBackupOf, lastOutcome, noteBackup, type Outcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest, whyIncomplete } from './directory.js'
-import { MACHINE } from './machines.js'
-import { hasPart, type Manifest, summaryOf, tenantOf, timeOf, workloadsIn } from './manifest.js'
+import { hasPart, tenantOf, timeOf } from './manifest.js'
 import { askerOf } from './origin.js'
 import { deleteUnusedBases, type OpenBackup, Place, type Progress } from './place.js'
+import { type BackupReport, coverReportOf, reportOf } from './report.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
 import { type InPlaceOutcome, restoreInPlace } from './restore-in-place.js'
 import { restoreFrom, wantedBy } from './sound-backup.js'
 import { startLoneNode } from './stored-keys.js'
 import { previewBackup, takeBackup } from './take.js'
 import { type Job, Turns } from './turns.js'
-
-/** What a backup holds. */
-export interface BackupReport {
-  readonly id: string
-  readonly time: string
-  readonly place: string
-  readonly workloads: readonly string[]
-  /** Those of the workloads that are virtual machines. */
-  readonly machines?: readonly string[] | undefined
-  /** The length of its content, and what it has added to its place. */
-  readonly bytes: number
-  readonly storedBytes: number
-  readonly isDelta: boolean
-  readonly hasAuthority: boolean
-  /** The head of its audit log, against which the log can be verified later. */
-  readonly auditHead: string
-  readonly leftOut: readonly string[]
-  /** The cluster that has taken it, and the name of its schedule if it had one. */
-  readonly cluster?: string | undefined
-  readonly schedule?: string | undefined
-  /** What its user may not expect. */
-  readonly note?: string | undefined
-}
 
 /** The backup that a restore in place has used, and what it has replaced or would replace. */
 export type InPlaceReport = BackupReport & InPlaceOutcome
@@ -83,6 +60,11 @@ const Content = v.object({
 })
 const Report = v.object({ ...Found, ...Content.entries, note: v.optional(v.string()) })
 const Source = { from: Text, tenant: Tenant, environment }
+const Since = {
+  rights: v.optional(v.picklist(['restore', 'drop'])),
+  handedOver: v.optional(v.record(v.string(), v.pipe(v.string(), v.regex(/^[\w-]{1,128}$/)))),
+}
+const Choice = { ...Source, at: Text, passphraseFile: Text }
 
 type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'>> & {
   readonly environment?: Readonly<Record<string, string>> | undefined
@@ -132,7 +114,7 @@ export class Backups {
 
       'backup.list': defineOperation({
         summary:
-          'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time`, `place`, `cluster`, `schedule`, `isDelta`, `storedBytes` and `workloadCount`.',
+          'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time`, `place`, `cluster`, `schedule`, `isDelta`, `storedBytes` and `workloadCount`. Those with a passphrase have these, `auditHead` and `hasAuthority`.',
         ...local,
         args: v.object(Source),
         result: v.object({
@@ -145,9 +127,10 @@ export class Backups {
           const backups: (Pick<BackupReport, 'id' | 'time' | 'place' | 'cluster'> & { problem?: string })[] = []
           for (const { cluster, id, summary } of await place.list()) {
             const found = { id, time: timeOf(id), place: place.name, cluster, ...summary }
-            const read = async (): Promise<BackupReport> => {
+            const read = async (): Promise<(typeof backups)[number]> => {
               const manifest = await readManifest(place.directory, id)
-              return { ...reportOf(manifest, place), ...withoutUndefined({ problem: await whyIncomplete(place.directory, manifest) }) }
+              const content = manifest.encrypted ? { ...found, ...coverReportOf(manifest) } : reportOf(manifest, place)
+              return { ...content, ...withoutUndefined({ problem: await whyIncomplete(place.directory, manifest) }) }
             }
             backups.push(place.repository ? found : await read().catch((error: unknown) => ({ ...found, problem: messageOf(error) })))
           }
@@ -158,7 +141,7 @@ export class Backups {
       'backup.drill': defineOperation({
         summary: 'Restores the last backup before `at` into a node that joins nobody and runs nothing, and compares the digests.',
         ...local,
-        args: v.object({ ...Source, at: Text, passphraseFile: Text }),
+        args: v.object(Choice),
         result: Report,
         handle: async (args, call) => {
           const from = await this.#from(args, call.signal)
@@ -174,7 +157,8 @@ export class Backups {
       'backup.records': defineOperation({
         summary: 'Does `audit.list` on the last backup before `at`, which has records that the log no longer keeps.',
         ...local,
-        args: v.object({ ...Source, at: Text, subject: Text, limit: v.optional(Count, 50) }),
+        args: v.object({ ...Choice, subject: Text, limit: v.optional(Count, 50) }),
+        newArguments: ['passphraseFile'],
         result: v.object({ records: v.array(RecordSchema) }),
         handle: async ({ limit, subject, ...args }, { emit, signal }) =>
           this.#inPlace(await this.#from(args, signal), args, { emit, signal, title: 'a listing of records' }, async (place) => {
@@ -190,7 +174,8 @@ export class Backups {
         summary:
           'Replaces the state of a `workload`, or else the state and the keys of a `tenant`, by those of the last backup before `at`. All that was written since is lost. With the `basis` of a dry run, it refuses if it would replace anything else.',
         ...local,
-        args: v.object({ ...Source, at: Text, workload: Text, dryRun: v.optional(v.boolean()), basis: Text }),
+        args: v.object({ ...Choice, workload: Text, dryRun: v.optional(v.boolean()), basis: Text }),
+        newArguments: ['passphraseFile'],
         result: v.object({ ...Report.entries, replaces: Names, stays: Names, basis: v.string() }),
         handle: async (args, call) => {
           if ((args.workload ?? args.tenant) === undefined) throw backupError('say which workload or tenant is to be restored')
@@ -210,18 +195,23 @@ export class Backups {
 
       'backup.restore': defineOperation({
         summary:
-          'Restores the last backup before `at` into this empty cluster, or one `workload` of it. `isConfirmed` says that the old cluster is down, or that the workload may run twice.',
+          'Restores the last backup before `at` into this empty cluster, or one `workload` of it. `isConfirmed` says that the old cluster is down, or that the workload may run twice. A cluster that had tokens or peers needs `rights`, and one with peers `handedOver`, which names the cluster of each program that has left since.',
         ...local,
-        args: v.object({ ...Source, at: Text, workload: Text, as: Name, passphraseFile: Text, isConfirmed: v.literal(true) }),
-        newArguments: ['passphraseFile'],
+        args: v.object({ ...Choice, workload: Text, as: Name, isConfirmed: v.literal(true), ...Since }),
+        newArguments: ['passphraseFile', 'rights', 'handedOver'],
         result: Report,
-        handle: async ({ workload, as = workload, ...args }, call) => {
+        handle: async ({ workload, as = workload, handedOver, rights, ...args }, call) => {
           if (workload === undefined && as !== undefined) throw backupError(`say which workload is to become ${as}`)
           const from = await this.#from(args, call.signal)
           const restore = async (place: Place, backup: OpenBackup, options: Job & Progress): Promise<BackupReport> => {
             const { workloads, notes: ofMachines } = await this.#turns.run(options, WORKLOADS, () =>
               workload === undefined || as === undefined
-                ? restoreCluster(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
+                ? restoreCluster(this.#parts, backup, {
+                    ...options,
+                    handedOver,
+                    rights,
+                    passphraseFile: backup.isEncrypted ? place.passphraseFile : args.passphraseFile,
+                  })
                 : restoreWorkload(this.#parts, backup, { ...options, workload, as }),
             )
             const flags = Object.entries((workload === undefined && backup.manifest.flags) || {}).map((flag) => flag.join('='))
@@ -384,7 +374,8 @@ export class Backups {
 
   #place(place: string, order: Order, job: Job): Place {
     const { node, store } = this.#parts
-    const given = { environment: order.environment, schedule: order.spec?.name }
+    const passphraseFile = order.passphraseFile ?? this.#specs().find((spec) => spec.to === place && spec.passphraseFile)?.passphraseFile
+    const given = { environment: order.environment, schedule: order.spec?.name, passphraseFile }
     return new Place(place, {
       ...given,
       work: node.backups.directory,
@@ -417,25 +408,5 @@ export class Backups {
 
   #specs(): readonly BackupSpec[] {
     return this.#parts.contents.specs().flatMap(({ spec }) => (spec.kind === 'backup' ? [spec] : []))
-  }
-}
-
-function reportOf(manifest: Manifest, place: Place): BackupReport {
-  const { auditHead, cluster, id, leftOut, parts, schedule } = manifest
-  const { isDelta, storedBytes } = summaryOf(manifest)
-  return {
-    id,
-    time: timeOf(id),
-    place: place.name,
-    workloads: workloadsIn(manifest).map(({ workload }) => workload),
-    machines: workloadsIn(manifest).flatMap(({ kind, workload }) => (kind === MACHINE ? [workload] : [])),
-    bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
-    storedBytes,
-    isDelta,
-    hasAuthority: parts.some(({ name }) => name === 'authority'),
-    auditHead,
-    leftOut,
-    cluster,
-    ...withoutUndefined({ schedule }),
   }
 }

@@ -1,31 +1,15 @@
 // Backups in a plain directory. docs/wire/backup.md describes the files.
-import { createHash, hash } from 'node:crypto'
-import { createReadStream } from 'node:fs'
-import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises'
+import { hash } from 'node:crypto'
+import { open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import {
-  asError,
-  codeOf,
-  ignoring,
-  isSystemError,
-  makeDirectory,
-  messageOf,
-  readFileLimited,
-  renameOver,
-  syncDirectory,
-  writeAll,
-} from '@dwcp/base'
+import { asError, ignoring, isSystemError, makeDirectory, messageOf, readFileLimited, renameOver, syncDirectory } from '@dwcp/base'
 import type { BackupAccess } from '@dwcp/core'
-import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
+import { createDeltaEncoder } from '@dwcp/core/delta'
 import { isDwcpError, type StoredBytes } from '@dwcp/interface'
 import { controlError } from '../errors.js'
-import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
-import type { WaitKind } from './turns.js'
-
-type Bytes = AsyncIterable<Uint8Array>
-
-/** Awaits a step of the work on a directory. One that hangs never fails, so somebody must be told of the wait. */
-export type Watch = <T>(step: Promise<T>, kind?: WaitKind, what?: string) => Promise<T>
+import { BackupKey, encryptedLength, openContent } from './encryption.js'
+import { ID, type Manifest, openManifest, type Part, storedName, timeOf, uncover } from './manifest.js'
+import { closing, digestText, drain, readPieces, STEP_BYTES, sayingWhere, sync, Tally, type Watch, written } from './pieces.js'
 
 /** How files are hashed. */
 export interface Hashing {
@@ -38,34 +22,8 @@ const MANIFEST = 'manifest.json'
 const MANIFEST_BYTES_MAX = 64 << 20
 /** All files are written whole again when one base is this old, so that the deltas stay small and old backups can go. */
 export const BASE_MS = 86_400_000
-/** A file is synced in such steps. The log of a workload may be on the same disk, and then waits for one step at most. */
-const STEP_BYTES = 4 << 20
 
-/** The bytes of a file. Its reader may leave them to native threads. */
-export const readPieces = (path: string): StoredBytes => ({
-  filePath: path,
-  [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1 << 20 })[Symbol.asyncIterator](),
-})
-
-/**
- * Reads into two buffers in turn, since a new one for each piece keeps the garbage collector busier than the reading. One is filled while
- * the other is lent, so each piece is valid until the next.
- */
-export async function* lendPieces(path: string): Bytes {
-  await using file = await open(path, 'r')
-  const lengthBytes = Math.min((await file.stat()).size, STEP_BYTES)
-  let spare = Buffer.allocUnsafeSlow(lengthBytes)
-  for (let piece = await file.read(Buffer.allocUnsafeSlow(lengthBytes)); piece.bytesRead > 0; ) {
-    const next = file.read(spare)
-    // It is awaited below, unless the reader stops.
-    next.catch(() => undefined)
-    yield piece.buffer.subarray(0, piece.bytesRead)
-    spare = piece.buffer
-    piece = await next
-  }
-}
-
-const fileOf = (name: string): string => (name.includes('/') ? `workload-${hash('sha256', name).slice(0, 32)}` : name)
+export const fileOf = (name: string): string => (name.includes('/') ? `workload-${hash('sha256', name).slice(0, 32)}` : name)
 export const damaged = (id: string, why: unknown): Error =>
   controlError('ERR_CONTROL_BACKUP_DAMAGED', `the backup ${id} is damaged or incomplete: ${messageOf(why)}`, { backup: id })
 
@@ -84,62 +42,6 @@ export async function readManifest(root: string, id: string): Promise<Manifest> 
   }
 }
 
-/**
- * Verifies a part, and gives a file with its content: its own, or for a delta a new one in `scratch`. For the changes of a machine it
- * gives two: the whole archive, and the changes.
- *
- * @throws `ERR_CONTROL_BACKUP_DAMAGED`
- */
-export async function unpack(root: string, id: string, part: Part, scratch: string, hashing: Hashing): Promise<readonly string[]> {
-  const { signal } = hashing
-  const file = fileOf(part.name)
-  const path = join(part.base === undefined ? join(root, id) : scratch, file)
-  const whole = join(part.base ?? id, file)
-  const changes = join(id, `${file}.delta`)
-  let reading = whole
-  try {
-    if (part.base === undefined) await verify(digestOfFile(path, hashing), part.digest)
-    else if (part.baseDigest !== undefined) {
-      await verify(digestOfFile(join(root, whole), hashing), part.baseDigest)
-      reading = changes
-      await verify(digestOfFile(join(root, changes), hashing), part.digest)
-      return [join(root, whole), join(root, changes)]
-    } else {
-      await using base = await fileBase(join(root, whole))
-      reading = changes
-      const pieces = createDeltaDecoder().decode(readPieces(join(root, changes)), { base, signal })
-      await verify(digestOf(written(path, pieces), signal), part.digest)
-    }
-    return [path]
-  } catch (error) {
-    if (signal.aborted || isSystemError(error, 'ENOSPC', 'EDQUOT', 'EACCES')) throw error
-    // The decoder's own words speak of streams and baselines.
-    if (isDwcpError(error, 'ERR_HDE_BASELINE_MISSING')) throw damaged(id, `${part.name}: ${changes} does not fit ${whole}: one has changed`)
-    throw damaged(id, `${part.name}: ${reading}: ${isDwcpError(error, 'ERR_HDE_CORRUPT') ? 'it is no sound delta' : messageOf(error)}`)
-  }
-}
-
-async function verify(found: Promise<string>, digest: string): Promise<void> {
-  if ((await found) !== digest) throw new Error('it does not have the digest that the manifest names')
-}
-
-async function digestOfFile(path: string, { sha256OfFile, signal }: Hashing): Promise<string> {
-  await using file = await open(path, 'r')
-  const { size } = await file.stat()
-  const sha256 = size > STEP_BYTES ? await sha256OfFile?.(file.fd, signal) : undefined
-  if (sha256 === undefined) return await digestOf(lendPieces(path), signal)
-  await sha256.readTo(size)
-  return digestText(sha256.digest())
-}
-
-const digestText = (digest: Uint8Array): string => `sha256:${Buffer.from(digest).toString('hex')}`
-
-async function digestOf(pieces: Bytes, signal: AbortSignal): Promise<string> {
-  const tally = new Tally(signal)
-  await drain(tally.count(pieces))
-  return tally.digest()
-}
-
 /** Says which file of a backup or of its bases is missing or has the wrong length. Only `unpack` verifies what is in them. */
 export async function whyIncomplete(root: string, { id, parts }: Manifest): Promise<string | undefined> {
   const files: [path: string, bytes: number | undefined][] = []
@@ -149,7 +51,10 @@ export async function whyIncomplete(root: string, { id, parts }: Manifest): Prom
     if (base === undefined) continue
     // A delta needs only the file of its base, and not the manifest.
     if (!lengths.has(base))
-      lengths.set(base, new Map((await readManifest(root, base).catch(() => undefined))?.parts.map((part) => [part.name, part.bytes])))
+      lengths.set(
+        base,
+        new Map((await readManifest(root, base).catch(() => undefined))?.parts.map((part) => [part.name, part.storedBytes])),
+      )
     files.push([join(base, fileOf(name)), lengths.get(base)?.get(name)])
   }
   for (const [path, bytes] of files) {
@@ -160,7 +65,19 @@ export async function whyIncomplete(root: string, { id, parts }: Manifest): Prom
   return undefined
 }
 
-/** The bases on which the backup after `last` builds, by the names of its parts. */
+/** The key of the backup after `last`. That backup is its `base` only if both have the same passphrase, or none. */
+export async function keyAfter(
+  root: string,
+  last: string | undefined,
+  passphraseFile: string | undefined,
+): Promise<{ readonly key: BackupKey | undefined; readonly base: string | undefined }> {
+  const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
+  if (passphraseFile === undefined) return { key: undefined, base: former?.encrypted ? undefined : last }
+  const key = former?.encrypted && (await BackupKey.of(passphraseFile, former.encrypted.salt))
+  return former && key && (await uncover(former, key)) ? { key, base: last } : { key: await BackupKey.of(passphraseFile), base: undefined }
+}
+
+/** The bases on which the backup after `last` builds, by the stored names of its parts. */
 export async function basesAfter(root: string, last: string | undefined, nowMs: number): Promise<ReadonlyMap<string, string>> {
   const former = last === undefined ? undefined : await readManifest(root, last).catch(() => undefined)
   if (former === undefined || (await whyIncomplete(root, former)) !== undefined) return new Map()
@@ -185,14 +102,17 @@ interface DraftOptions extends Pick<Hashing, 'sha256OfFile'> {
   readonly writer: string
   /** The backup to build on. It must be of the same series, since another series may delete its backups at any time. */
   readonly last: string | undefined
+  /** Encrypts each part. `last` must have the same key. */
+  readonly key?: BackupKey | undefined
   readonly watch: Watch
 }
 
 /** A backup that is being written. It has a hidden name until it is complete, and disposal deletes it unless it is. */
 export class Draft implements AsyncDisposable {
+  readonly key: BackupKey | undefined
   readonly #root: string
   readonly #path: string
-  readonly #bases: ReadonlyMap<string, string>
+  readonly #bases: Map<string, string>
   readonly #signal: AbortSignal
   readonly #sha256OfFile: Hashing['sha256OfFile']
   readonly #watch: Watch
@@ -201,19 +121,20 @@ export class Draft implements AsyncDisposable {
     root: string,
     path: string,
     bases: ReadonlyMap<string, string>,
-    { sha256OfFile, signal, watch }: Hashing & Pick<DraftOptions, 'watch'>,
+    { key, sha256OfFile, signal, watch }: Hashing & Pick<DraftOptions, 'key' | 'watch'>,
   ) {
+    this.key = key
     this.#watch = watch
     this.#root = root
     this.#path = path
-    this.#bases = bases
+    this.#bases = new Map(bases)
     this.#sha256OfFile = sha256OfFile
     this.#signal = signal
   }
 
   static async begin(
     root: string,
-    { last, sha256OfFile, watch, writer }: DraftOptions,
+    { key, last, sha256OfFile, watch, writer }: DraftOptions,
     nowMs: number,
     signal: AbortSignal,
   ): Promise<Draft> {
@@ -224,30 +145,45 @@ export class Draft implements AsyncDisposable {
       if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
       throw Object.assign(asError(error), { message: `${root} cannot be made: is its disk connected? (${messageOf(error)})` })
     })
-    return new Draft(root, path, await watch(basesAfter(root, last, nowMs)), { sha256OfFile, signal, watch })
+    return new Draft(root, path, await watch(basesAfter(root, last, nowMs)), { key, sha256OfFile, signal, watch })
   }
 
   /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all, or else their file. */
   async add(name: string, bytes: StoredBytes | Iterable<Uint8Array>, read: (bytes: StoredBytes) => Promise<void> = drain): Promise<Part> {
-    const path = join(this.#path, fileOf(name))
-    const piped = 'writeTo' in bytes && bytes.writeTo ? await this.#addPiped(name, path, bytes.writeTo) : undefined
+    const { key } = this
+    const stored = storedName(name, key)
+    const path = join(this.#path, fileOf(stored))
+    const piped = key === undefined && 'writeTo' in bytes && bytes.writeTo ? await this.#addPiped(name, path, bytes.writeTo) : undefined
     if (piped !== undefined) return this.#watch(read(readPieces(path)), 'transfer', `reading ${name}`).then(() => piped)
     const tally = new Tally(this.#signal)
-    await read(written(path, tally.count(bytes), !this.#bases.has(name), this.#watch))
-    return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: tally.bytes }
+    await read(written(path, tally.count(bytes), { isKept: !this.#bases.has(stored), key, watch: this.#watch }))
+    return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: this.#storedBytes(tally) }
   }
 
-  /** The whole part on which that of this name would build. */
-  async baseOf(name: string): Promise<Part | undefined> {
-    const base = this.#bases.get(name)
-    const manifest = base === undefined ? undefined : await this.#watch(readManifest(this.#root, base)).catch(() => undefined)
-    return manifest?.parts.find((part) => part.name === name)
+  /** The whole part on which that of this name would build. One that `verify` finds damaged is no base any more. */
+  async baseOf(name: string, verify: (id: string, part: Part) => Promise<unknown>): Promise<Part | undefined> {
+    const stored = storedName(name, this.key)
+    const base = this.#bases.get(stored)
+    if (base === undefined) return undefined
+    try {
+      const cover = await this.#watch(readManifest(this.#root, base))
+      const part = (this.key ? await uncover(cover, this.key) : cover)?.parts.find((one) => one.name === name)
+      if (part === undefined) throw damaged(base, `it has no ${name}`)
+      await this.#watch(verify(base, part), 'transfer', `verifying the base of ${name}`)
+      return part
+    } catch (error) {
+      if (!isDwcpError(error, 'ERR_CONTROL_BACKUP_DAMAGED')) throw error
+      this.#bases.delete(stored)
+      return undefined
+    }
   }
 
   /** Replaces a part by its delta, unless it is small and that saves little, and puts it on stable storage. */
   async pack(part: Part): Promise<Part> {
-    const file = fileOf(part.name)
-    const base = this.#bases.get(part.name)
+    const { key } = this
+    const stored = storedName(part.name, key)
+    const file = fileOf(stored)
+    const base = this.#bases.get(stored)
     const signal = this.#signal
     const watch = this.#watch
     const whole = join(this.#path, file)
@@ -256,21 +192,25 @@ export class Draft implements AsyncDisposable {
       await watch(renameOver(whole, delta).then(() => sync(delta)))
       return { ...part, base }
     }
-    await using former = base === undefined ? undefined : await watch(fileBase(join(this.#root, base, file))).catch(() => undefined)
+    await using former = base === undefined ? undefined : await watch(openContent(join(this.#root, base, file), key)).catch(() => undefined)
     const tally = new Tally(signal)
     if (former !== undefined) {
-      await using next = await watch(fileBase(whole))
+      await using next = await watch(openContent(whole, key))
       const pieces = createDeltaEncoder({ level: 'fast' }).encode(next, { base: former, signal, lends: true })
-      await watch(drain(written(delta, tally.count(pieces), true, watch)), 'transfer', `comparing ${part.name} with its base`)
+      await watch(
+        drain(written(delta, tally.count(pieces), { isKept: true, key, watch })),
+        'transfer',
+        `comparing ${part.name} with its base`,
+      )
     }
     const isDelta = former !== undefined && (tally.bytes <= part.bytes / 2 || part.bytes > STEP_BYTES)
     await watch(rm(isDelta ? whole : delta, { force: true }))
     await watch(sync(isDelta ? delta : whole))
-    return isDelta ? { ...part, base, storedBytes: tally.bytes } : part
+    return isDelta ? { ...part, base, storedBytes: this.#storedBytes(tally) } : part
   }
 
   async commit(id: string, manifest: string): Promise<void> {
-    await this.add(MANIFEST, [Buffer.from(manifest)])
+    await drain(written(join(this.#path, MANIFEST), [Buffer.from(manifest)], { watch: this.#watch }))
     await this.#watch(sync(join(this.#path, MANIFEST)).then(() => syncDirectory(this.#path)))
     await this.#watch(renameOver(this.#path, join(this.#root, id)))
     await this.#watch(Promise.all([syncDirectory(this.#root), syncDirectory(dirname(this.#root)).catch(() => undefined)]))
@@ -284,6 +224,10 @@ export class Draft implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#watch(rm(this.#path, { recursive: true, force: true }))
+  }
+
+  #storedBytes({ bytes }: Tally): number {
+    return this.key === undefined ? bytes : encryptedLength(bytes)
   }
 
   /** Each step is hashed while it is synced, and so before it leaves the cache. @returns undefined on a host without the addon */
@@ -309,45 +253,6 @@ export class Draft implements AsyncDisposable {
   }
 }
 
-class Tally {
-  bytes = 0
-  readonly #hash = createHash('sha256')
-  readonly #signal: AbortSignal
-
-  constructor(signal: AbortSignal) {
-    this.#signal = signal
-  }
-
-  async *count(pieces: Bytes | Iterable<Uint8Array>): Bytes {
-    for await (const piece of pieces) {
-      this.#signal.throwIfAborted()
-      this.#hash.update(piece)
-      this.bytes += piece.length
-      yield piece
-    }
-  }
-
-  digest(): string {
-    return digestText(this.#hash.digest())
-  }
-}
-
-/** @param isKept - Whether the file will have to reach the disk. */
-async function* written(path: string, pieces: Bytes, isKept = false, watch: Watch = (step) => step): Bytes {
-  const file = await watch(open(path, 'w', 0o600))
-  await using _closed = closing(file, watch)
-  let unsyncedBytes = 0
-  for await (const piece of pieces) {
-    await watch(writeAll(file, piece)).catch(sayingWhere(path))
-    unsyncedBytes += piece.length
-    if (isKept && unsyncedBytes >= STEP_BYTES) await watch(file.datasync()).then(() => (unsyncedBytes = 0), sayingWhere(path))
-    yield piece
-  }
-}
-
-/** A file server may get the data only when the file is closed. */
-const closing = (file: FileHandle, watch: Watch): AsyncDisposable => ({ [Symbol.asyncDispose]: () => watch(file.close()) })
-
 async function* watchEach<T>(values: AsyncIterable<T>, watch: Watch): AsyncIterable<T> {
   const iterator = values[Symbol.asyncIterator]()
   try {
@@ -356,21 +261,3 @@ async function* watchEach<T>(values: AsyncIterable<T>, watch: Watch): AsyncItera
     await iterator.return?.()
   }
 }
-
-async function drain(pieces: Bytes): Promise<void> {
-  for await (const _ of pieces) continue
-}
-
-async function sync(path: string): Promise<void> {
-  await using file = await open(path, 'r+')
-  await file.sync().catch(sayingWhere(path))
-}
-
-/** The error of a write names no file. This one does, and keeps the code. */
-const sayingWhere =
-  (path: string) =>
-  (error: unknown): never => {
-    if (!isSystemError(error, 'ENOSPC', 'EDQUOT')) throw error
-    const message = `the disk is full, so ${path} could not be written: free some room there (${messageOf(error)})`
-    throw Object.assign(new Error(message, { cause: error }), { code: codeOf(error) })
-  }

@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { messageOf } from '@dwcp/base'
 import { type ArchiveChain, isDwcpError } from '@dwcp/interface'
 import type { Parts } from '../loop/parts.js'
-import { damaged, readPieces } from './directory.js'
+import { damaged } from './directory.js'
 import { type Part, workloadPart } from './manifest.js'
+import { readPieces } from './pieces.js'
 import type { OpenBackup } from './place.js'
 
 interface MachineRestore {

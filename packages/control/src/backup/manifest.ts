@@ -1,11 +1,13 @@
 import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { isRecord, verifySignature } from '@dwcp/base'
 import type { CheckpointReport } from '@dwcp/core'
+import { bytesBase } from '@dwcp/core/delta'
 import type { GroupSettings } from '@dwcp/core/security'
 import type { TlsCredentials } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf } from '../specs/modules.js'
 import { parseJson } from '../store/store.js'
+import type { BackupKey } from './encryption.js'
 
 /** A backup is named by the time at which it was complete, and by its tenant. So even a damaged one has its place among the others. */
 export const ID: RegExp = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)(?:-([\w.-]+))?$/
@@ -55,6 +57,8 @@ export interface Manifest {
   readonly schedule?: string | undefined
   /** The flags that were set for the fleet. */
   readonly flags?: Readonly<Record<string, boolean | number>> | undefined
+  /** The clusters to which it could hand workloads over. Version 3.4.0 and earlier ones did not write this. */
+  readonly peers?: readonly string[] | undefined
   /** The groups that the writer's identity knew to have grown, which it must not begin again after a restore. */
   readonly added?: GroupSettings['added']
   /** The digest of the store's keys and values, and the head of the audit log among them. */
@@ -62,9 +66,13 @@ export interface Manifest {
   readonly auditHead: string
   readonly parts: readonly Part[]
   readonly leftOut: readonly string[]
+  /** Present if this is only the cover of a backup with a passphrase: the salt of its key, and its real manifest, both in base64. */
+  readonly encrypted?: { readonly salt: string; readonly manifest: string } | undefined
 }
 
 const FORMAT = 1
+/** Earlier versions refuse this one, and so never take an encrypted file for a base. */
+const ENCRYPTED_FORMAT = 2
 const DOMAIN = 'dwcp-signature\0backup\0'
 const Maybe = v.optional(v.string())
 const Id = v.pipe(v.string(), v.regex(ID))
@@ -85,7 +93,7 @@ const PartSchema = v.object({
   jurisdictions: v.optional(v.array(v.string())),
 })
 const Sealed = v.strictObject({
-  format: v.literal(FORMAT),
+  format: v.picklist([FORMAT, ENCRYPTED_FORMAT]),
   backup: v.unknown(),
   digest: v.string(),
   signed: v.optional(v.strictObject({ certificate: v.string(), signature: v.string() })),
@@ -99,10 +107,12 @@ const Schema = v.object({
   schedule: Maybe,
   flags: v.optional(v.record(Text, v.union([v.boolean(), v.number()]))),
   added: v.optional(v.array(v.object({ cluster: Text, member: Text }))),
+  peers: v.optional(v.array(Text)),
   storeDigest: Text,
   auditHead: Text,
   parts: v.array(PartSchema),
   leftOut: v.array(Text),
+  encrypted: v.optional(v.object({ salt: Text, manifest: Text })),
 })
 
 /** The signature covers the head of the audit log, since a chain alone does not show that its end was cut off. */
@@ -111,7 +121,7 @@ export function sealManifest(backup: Manifest, credentials: TlsCredentials | und
   const key = credentials && createPrivateKey(credentials.key)
   const signature = key && sign(hashFor(key), Buffer.from(DOMAIN + digest), key).toString('base64')
   const signed = credentials && { certificate: Buffer.from(credentials.cert).toString(), signature }
-  return `${JSON.stringify({ format: FORMAT, backup, digest, signed }, null, 1)}\n`
+  return `${JSON.stringify({ format: backup.encrypted ? ENCRYPTED_FORMAT : FORMAT, backup, digest, signed }, null, 1)}\n`
 }
 
 /** @throws Error that says what is wrong with it */
@@ -126,6 +136,33 @@ export function openManifest(bytes: Uint8Array, id: string): Manifest {
   if (backup.id !== id) throw new Error(`its manifest is that of ${backup.id}`)
   return backup
 }
+
+/** The manifest that everybody can read of an encrypted backup. It has what is needed to list backups, and to keep or delete them. */
+export function coverOf(manifest: Manifest, key: BackupKey): Manifest {
+  const { auditHead, cluster, id, node, origin, schedule } = manifest
+  const encryption = key.encrypt()
+  const pieces = [encryption.push(Buffer.from(JSON.stringify(manifest))), encryption.finish()]
+  const parts = manifest.parts.map(({ base, bytes, name, storedBytes }) => ({
+    name: storedName(name, key),
+    bytes,
+    digest: '',
+    storedBytes,
+    base,
+  }))
+  const encrypted = { salt: key.salt, manifest: Buffer.concat(pieces).toString('base64') }
+  return { id, cluster, node, origin, schedule, storeDigest: '', auditHead, parts, leftOut: [], encrypted }
+}
+
+/** The real manifest inside a cover. @returns undefined if it has another key, or belongs to another backup */
+export async function uncover({ encrypted, id }: Manifest, key: BackupKey): Promise<Manifest | undefined> {
+  const content = await key.decrypt(bytesBase(Buffer.from(encrypted?.manifest ?? '', 'base64'))).catch(() => undefined)
+  const manifest = parseJson(await content?.read(0, content.lengthBytes).catch(() => undefined))
+  return v.is(Schema, manifest) && manifest.id === id ? manifest : undefined
+}
+
+/** The name that a part has in `manifest.json`, and from which that of its file follows. */
+export const storedName = (name: string, key: BackupKey | undefined): string =>
+  key !== undefined && name.startsWith(WORKLOAD) ? WORKLOAD + key.disguise(name) : name
 
 export const hasPart = ({ parts }: Manifest, part: string): boolean => parts.some(({ name }) => name === part)
 

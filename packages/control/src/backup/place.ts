@@ -6,11 +6,14 @@ import { asError, ignoring, isSystemError, sleep } from '@dwcp/base'
 import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
-import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack, type Watch } from './directory.js'
-import { ID, type Manifest, type Part, summaryOf, timeOf } from './manifest.js'
+import { BASE_MS, damaged, type Hashing, idsIn, readManifest } from './directory.js'
+import { BackupKey, wrongPassphrase } from './encryption.js'
+import { ID, type Manifest, summaryOf, timeOf, uncover } from './manifest.js'
 import { noteMount, requireMounted } from './mounts.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
+import type { Watch } from './pieces.js'
 import type { WaitKind } from './turns.js'
+import { unpack } from './unpack.js'
 
 const RESTIC = 'restic:'
 const TAG = 'dwcp'
@@ -41,7 +44,10 @@ export interface Progress {
 /** A backup whose manifest is sound. Disposal deletes what was unpacked. */
 export interface OpenBackup extends AsyncDisposable {
   readonly manifest: Manifest
+  readonly isEncrypted: boolean
   readonly scratch: string
+  /** Verifies a part, and writes nothing. */
+  verify(name: string): Promise<void>
   /** Verifies a part, and gives the path of its content. */
   file(name: string): Promise<string>
   /** The same for a machine, whose changes come with the whole archive before them. */
@@ -55,6 +61,8 @@ interface PlaceOptions extends Hashing {
   readonly environment?: Readonly<Record<string, string>> | undefined
   /** The name of the schedule that writes here. Each has its own bases. */
   readonly schedule?: string | undefined
+  /** Opens the backups that are encrypted. */
+  readonly passphraseFile?: string | undefined
   readonly clock?: Clock
   /** Called when a wait for the place begins. Its result is disposed of when the wait ends. */
   readonly onWait?: (waitsFor: string, kind: WaitKind) => Disposable
@@ -67,6 +75,7 @@ export class Place {
   /** The directory in which a backup is written. */
   readonly directory: string
   readonly repository: string | undefined
+  readonly passphraseFile: string | undefined
   readonly #options: PlaceOptions
 
   constructor(place: string, options: PlaceOptions) {
@@ -76,6 +85,7 @@ export class Place {
     const { schedule, work } = options
     const staging = `restic-${schedule ? 'schedule-' : ''}${hash('sha256', this.name + (schedule ? `\0${schedule}` : '')).slice(0, 16)}`
     this.directory = this.repository === undefined ? place : join(work, staging)
+    this.passphraseFile = options.passphraseFile
     this.#options = options
   }
 
@@ -141,23 +151,36 @@ export class Place {
       const root = this.repository === undefined ? this.directory : join(scratch, 'restic')
       if (this.repository !== undefined)
         await this.#restic(['restore', (await this.#snapshots()).findLast((one) => one.id === id)?.snapshot ?? id, '--target', root])
-      const manifest = await this.watch(readManifest(root, id))
+      const { key, manifest } = await this.#unlock(await this.watch(readManifest(root, id)))
       const parts = new Map(manifest.parts.map((part) => [part.name, part]))
       const unpacked = new Map<string, Promise<readonly string[]>>()
-      const read = (part: Part): Promise<readonly string[]> =>
-        this.watch(unpack(root, id, part, scratch, this.#options), 'transfer', `verifying ${part.name}`)
-      const files = (name: string): Promise<readonly string[]> => {
+      const read = async (name: string, into?: string): Promise<readonly string[]> => {
         const part = parts.get(name)
-        const paths = unpacked.get(name) ?? (part ? read(part) : Promise.reject(damaged(id, `it has no ${name}`)))
+        if (part === undefined) throw damaged(id, `it has no ${name}`)
+        return this.watch(unpack(root, id, part, { ...this.#options, key, scratch: into }), 'transfer', `verifying ${name}`)
+      }
+      const verify = async (name: string): Promise<void> => void (await read(name))
+      const files = (name: string): Promise<readonly string[]> => {
+        const paths = unpacked.get(name) ?? read(name, scratch)
         unpacked.set(name, paths)
         return paths
       }
       const file = async (name: string): Promise<string> => (await files(name)).at(-1) ?? ''
-      return { manifest, scratch, file, files, [Symbol.asyncDispose]: dispose }
+      return { manifest, isEncrypted: key !== undefined, scratch, verify, file, files, [Symbol.asyncDispose]: dispose }
     } catch (error) {
       await dispose()
       throw error
     }
+  }
+
+  async #unlock(cover: Manifest): Promise<{ readonly key?: BackupKey; readonly manifest: Manifest }> {
+    const { passphraseFile } = this
+    if (cover.encrypted === undefined) return { manifest: cover }
+    if (passphraseFile === undefined) throw backupError(`the backup ${cover.id} is encrypted: give its passphrase with --passphrase-file`)
+    const key = await BackupKey.of(passphraseFile, cover.encrypted.salt)
+    const manifest = await uncover(cover, key)
+    if (manifest === undefined) throw wrongPassphrase(passphraseFile)
+    return { key, manifest }
   }
 
   /** The snapshots and their backups, oldest first. */

@@ -18,12 +18,13 @@ import { some } from '../store/leftovers.js'
 import { Store } from '../store/store.js'
 import { counterKey } from '../store/store-quota.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
-import { lendPieces } from './directory.js'
 import { MACHINE } from './machines.js'
 import { machineStep, whyNoHome } from './machines-in-place.js'
 import { timeOf, workloadsIn } from './manifest.js'
+import { lendPieces } from './pieces.js'
 import type { OpenBackup } from './place.js'
 import { restoreStore, startUnderOwnName, whereElse } from './restore.js'
+import { requireTenantOf, whyNameIsGone } from './since-backup.js'
 import { startLoneNode } from './stored-keys.js'
 
 /** Names either a workload, which may be a spec or a class with shards, or a tenant. */
@@ -73,6 +74,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
   const { workload } = order
   const { id } = backup.manifest
   await store.sync(signal)
+  if (workload !== undefined) requireTenantOf(parts, workload)
   const grants = await store.use(signal, () => node.ownership.grants())
   const running = grants.flatMap((grant) => (grant.ended === undefined ? [grant.workload] : []))
   const saved = await readSaved(parts, backup, order, signal)
@@ -121,7 +123,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
   const specs = saved.specs.filter(isWhole)
   for (const { name } of saved.specs.filter((spec) => !isWhole(spec)))
     stays.push(`the spec ${name} stays deleted, since not all its state comes back`)
-  if (specs.length > 0) await writeSpecs(parts, { specs, dryRun: true }, call)
+  if (specs.length > 0) await writeSpecs(parts, { specs, dryRun: true, isRestored: true }, call)
   const declaring = (kind: string): readonly Step[] =>
     specs
       .filter((spec) => spec.kind === kind)
@@ -190,7 +192,8 @@ function whyNotRestored(
   const declared = contents.declared.get(name)
   if (declared?.isDeleted) return 'it is being deleted; restore it when dwcp specs no longer lists it'
   const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
-  if (handOver !== undefined) return handOver.why
+  const gone = handOver?.why ?? whyNameIsGone(parts, name)
+  if (gone !== undefined) return gone
   const isLost = node.workloads(name)[0]?.status === 'lost'
   if (part.kind === MACHINE) {
     if (spec === undefined && !isLost)

@@ -8,15 +8,17 @@ import type { Parts } from '../loop/parts.js'
 import { workloadsOf } from '../loop/spec-names.js'
 import { AuditLog } from '../store/audit-log.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
-import { some } from '../store/leftovers.js'
+import { COPIES, some } from '../store/leftovers.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
 import { LIMIT, openAuthority, openSecretKeys } from './authority.js'
-import { damaged, lendPieces, readPieces } from './directory.js'
+import { damaged } from './directory.js'
 import { archivesOf, drillMachine, MACHINE, restoreMachine, whyNotHome } from './machines.js'
-import { hasPart, type Part, workloadsIn } from './manifest.js'
+import { hasPart, type Part, timeOf, workloadsIn } from './manifest.js'
 import { descendFrom } from './origin.js'
+import { lendPieces, readPieces } from './pieces.js'
 import type { OpenBackup, Progress } from './place.js'
+import { catchUp, requireTenantOf, type SinceBackup, whyNameIsGone, withdrawSecrets } from './since-backup.js'
 import { digestOfStore, type LoneNode, lastingEntries, startLoneNode } from './stored-keys.js'
 
 /** A workload of a backup that is verified, and can be started. */
@@ -57,7 +59,7 @@ const NODE_SPECS = `${SPECS}node/`
 export async function restoreCluster(
   parts: Parts,
   backup: OpenBackup,
-  { onPart, passphraseFile, signal }: Progress & { readonly passphraseFile?: string | undefined },
+  { onPart, passphraseFile, signal, ...since }: Progress & SinceBackup & { readonly passphraseFile?: string | undefined },
 ): Promise<Restored> {
   const { node, store } = parts
   const { flags = {}, id } = backup.manifest
@@ -81,17 +83,19 @@ export async function restoreCluster(
     descendFrom(backup.manifest),
     NEW_VERSION,
   ])
+  const away = await catchUp(parts, prepared, backup.manifest, { ...since, signal })
   // What is declared about the new machines stays.
   for (const { key, value } of (await store.readAll(NODE_SPECS, signal)).entries) await prepared.put(key, value)
   await verified
   if (passphraseFile !== undefined && hasPart(backup.manifest, 'secret-keys'))
     await node.backups.addSecretKeys(await openSecretKeys(await backup.file('secret-keys'), passphraseFile), signal)
   const ready: Ready[] = []
-  for (const part of workloadsIn(backup.manifest)) ready.push(await prepare(parts, backup, part, part.workload, prepared))
+  for (const part of workloadsIn(backup.manifest))
+    if (!away.has(part.workload)) ready.push(await prepare(parts, backup, part, part.workload, prepared))
 
   await requireEmpty(parts, kv, id, signal)
   await kv.put(restoringKey, id, { signal })
-  const notes: string[] = []
+  const notes = away.size === 0 ? [] : [`other clusters have these, so they are not restored: ${some([...away])}`]
   try {
     // The specs come last, so until then their rules bind from another place.
     for await (const { key, value } of lastingEntries(prepared, signal))
@@ -137,8 +141,9 @@ export async function restoreWorkload(
       `the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}${whereElse(parts, workload)}`,
     )
   await store.sync(signal)
+  requireTenantOf(parts, as)
   const ready: Ready[] = []
-  const bindings: TransactionStep[] = []
+  const steps: TransactionStep[] = as === workload ? [] : await withdrawSecrets(parts, workload, as, signal)
   for (const part of shards) {
     const id = as + part.workload.slice(workload.length)
     const grant = await store.use(signal, () => node.ownership.current(id))
@@ -148,11 +153,13 @@ export async function restoreWorkload(
       (grant !== undefined && grant.ended === undefined)
     )
       throw backupError(`the name ${id} is taken: choose another with --as, or replace its state with --in-place`)
+    const why = whyNameIsGone(parts, id)
+    if (why !== undefined) throw backupError(`${id} cannot be restored: ${why}`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
-    bindings.push(...bindingOf(id, part, grant?.epoch))
+    steps.push(...bindingOf(id, part, grant?.epoch), ...(await originalsOf(parts, backup, part, id, grant?.epoch)))
   }
   // No spec names the copy, and its data is bound as that of the original was.
-  for (const step of bindings) await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
+  for (const step of steps) await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
   await store.sync(signal)
   const notes: string[] = []
   // The first shard comes last, since clients find the program by it.
@@ -196,6 +203,22 @@ async function verifyAll(backup: OpenBackup): Promise<void> {
 
 function bindingOf(name: string, { jurisdictions }: Part, epoch = 0): readonly TransactionStep[] {
   return jurisdictions ? [putLive(`bindings/workload/${name}`, { spec: { kind: 'workload', name, jurisdictions }, epoch })] : []
+}
+
+/** Tells the nodes under which names the effects of a copy were begun, so that those that are open keep their idempotency keys. */
+async function originalsOf(
+  { node, store }: Parts,
+  backup: OpenBackup,
+  { kind, name, workload }: Part & { readonly workload: string },
+  id: string,
+  epoch = 0,
+): Promise<readonly TransactionStep[]> {
+  if (id === workload || kind !== undefined) return []
+  // Without new numbers, all later effects of the copy would have keys of the original too.
+  if (!(await node.backups.inspect(readPieces(await backup.file(name)))).isRenumbered) return []
+  const former = store.get(COPIES + workload)?.value
+  const earlier = isRecord(former) && Array.isArray(former['originals']) ? former['originals'] : []
+  return [putLive(COPIES + id, { epoch, originals: [...earlier, { workload, untilMs: Date.parse(timeOf(backup.manifest.id)) }] })]
 }
 
 /** A cluster that has begun to restore this very backup counts as empty. */
@@ -307,7 +330,8 @@ export async function drill(
   if (passphraseFile === undefined) return note
   const hasKeys = hasPart(backup.manifest, 'secret-keys')
   if (hasKeys) await openSecretKeys(await backup.file('secret-keys'), passphraseFile)
-  if (!hasKeys || hasPart(backup.manifest, 'authority')) await openAuthority(await backup.file('authority'), passphraseFile)
+  if (!(hasKeys || backup.isEncrypted) || hasPart(backup.manifest, 'authority'))
+    await openAuthority(await backup.file('authority'), passphraseFile)
   return note
 }
 

@@ -63,7 +63,7 @@ async function soundBefore(place: Place, damagedTime: string, { asker, workload 
     const needed = workload === undefined ? parts : workloadsIn(backup.manifest).filter((part) => isOf(workload, part.workload))
     if (needed.length === 0) return { time }
     const isVerified = systemClock.monotonicMs() < endMs
-    for (const { name } of isVerified ? needed : []) await backup.file(name)
+    for (const { name } of isVerified ? needed : []) await backup.verify(name)
     return { time, next: { time, isVerified } }
   }
   let tried: Awaited<ReturnType<typeof tryBefore>> = { time: damagedTime }

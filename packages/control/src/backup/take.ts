@@ -14,18 +14,22 @@ import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { revisionsOf } from '../store/revisions.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
-import { basesAfter, Draft, deletable, idsIn } from './directory.js'
+import { basesAfter, Draft, deletable, idsIn, keyAfter } from './directory.js'
 import { MACHINE } from './machines.js'
-import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart, workloadsIn } from './manifest.js'
+import { coverOf, idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart, workloadsIn } from './manifest.js'
 import { type Listed, originFor } from './origin.js'
 import { listedIn, newScratch, type Place, type Progress } from './place.js'
 import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
+import { unpack } from './unpack.js'
 
 type TakeOptions = Progress &
   Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'> & { readonly schedule?: string | undefined }
 
 /** Runs the copy of a machine when no other backup of this node copies it. */
 type InTurn = (machine: string, copy: () => Promise<void>) => Promise<void>
+
+/** Reads all of the base of a part, and gives it unless it is damaged. */
+type SoundBaseOf = (name: string) => Promise<Part | undefined>
 
 /** A backup that was written, and how many of its place `keep` has left alone because they are of another series. */
 export interface Taken {
@@ -57,13 +61,16 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const last = (place.repository === undefined ? earlier : await listedIn(place.directory)).findLast(isOwn)?.id
   // Two names of one directory count as two places, which this node may write to at once.
   const writer = node.backups.directory + node.id + origin.cluster + place.name
+  const { base, key } = await place.watch(keyAfter(place.directory, last, options.passphraseFile))
   await using draft = await Draft.begin(
     place.directory,
-    { last, writer, watch: place.watch, sha256OfFile: node.backups.sha256OfFile },
+    { last: base, key, writer, watch: place.watch, sha256OfFile: node.backups.sha256OfFile },
     store.clock.nowMs(),
     signal,
   )
-  const taking = new Taking(parts, draft, options)
+  const checks = { key, scratch: undefined, sha256OfFile: node.backups.sha256OfFile, signal }
+  const soundBaseOf: SoundBaseOf = (name) => draft.baseOf(name, (of, part) => unpack(place.directory, of, part, checks))
+  const taking = new Taking(parts, draft, { ...options, soundBaseOf })
   await taking.authority()
   // A spec must not be older than its workload, or the loop would undo an upgrade. And no workload of a spec may be missing.
   await taking.workloads(options.inTurn)
@@ -77,7 +84,11 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   requireResidence(parts, place, options)
 
   const packed: Part[] = []
-  for (const part of taking.parts) packed.push(await draft.pack(part))
+  for (const part of taking.parts) {
+    // A delta fits its base as that is now, even a damaged one. But that could not be decrypted.
+    if (key !== undefined && part.kind !== MACHINE) await soundBaseOf(part.name)
+    packed.push(await draft.pack(part))
+  }
   // A clock that has gone back must not hide the newest backup behind older ones.
   const staged = await place.watch(idsIn(place.directory))
   const newest = [...earlier.slice(-1).map((one) => one.id), ...staged.slice(-1)]
@@ -91,12 +102,13 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
     origin,
     schedule,
     flags,
+    peers: store.under('specs/peer/').map(([name]) => name),
     added: identity === undefined ? undefined : readGroupSettings(identity).added,
     ...digests,
     parts: packed,
     leftOut: taking.leftOut,
   }
-  await draft.commit(id, sealManifest(manifest, node.backups.credentials()))
+  await draft.commit(id, sealManifest(key === undefined ? manifest : coverOf(manifest, key), node.backups.credentials()))
   if (place.repository !== undefined) {
     await draft.delete(staged)
     options.onPart(place.name)
@@ -129,7 +141,8 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
   const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0)).flatMap(({ id }) => (needed.has(id) ? [] : [id]))
   // A snapshot of restic has its bases in itself.
   if (place.repository !== undefined) return [written, ...unwanted.map((id) => `the backup ${id} would be deleted`)]
-  const bases = new Set((await basesAfter(place.directory, own.at(-1)?.id, parts.store.clock.nowMs())).values())
+  const { base } = await keyAfter(place.directory, own.at(-1)?.id, options.passphraseFile)
+  const bases = new Set((await basesAfter(place.directory, base, parts.store.clock.nowMs())).values())
   const unneeded = new Set(await deletable(place.directory, unwanted))
   const deleted = new Set(
     await deletable(
@@ -174,12 +187,12 @@ class Taking {
   readonly skipped: string[] = []
   readonly #control: Parts
   readonly #draft: Draft
-  readonly #options: TakeOptions
+  readonly #options: TakeOptions & { readonly soundBaseOf: SoundBaseOf }
   readonly #seen = new Set<string>()
   /** The workloads whose copy was tried. A second try goes through the session, which survives the loss of a connection. */
   readonly #tried = new Set<string>()
 
-  constructor(control: Parts, draft: Draft, options: TakeOptions) {
+  constructor(control: Parts, draft: Draft, options: TakeOptions & { readonly soundBaseOf: SoundBaseOf }) {
     this.#control = control
     this.#draft = draft
     this.#options = options
@@ -204,7 +217,6 @@ class Taking {
         if (backups.credentials() !== undefined)
           this.leftOut.push(`the authority's key, since ${isHolder ? 'no passphrase was given' : `${id} does not hold it`}`)
       } else if (isHolder) this.parts.push(await this.#draft.add('authority', [await sealAuthority(directory, passphraseFile)]))
-      else if (!(await this.#hasSecrets())) throw new Error(`${id} does not hold it; back up on a node that does, or without a passphrase`)
       else if (backups.credentials() !== undefined) this.leftOut.push(`the authority's key, since ${id} does not hold it`)
     })
   }
@@ -335,10 +347,11 @@ class Taking {
     return true
   }
 
-  #isFirstTry(workload: string): boolean {
+  /** Native threads write what they receive as it is, so they have no part in an encrypted backup. */
+  #mayPipe(workload: string): boolean {
     const isFirst = !this.#tried.has(workload)
     this.#tried.add(workload)
-    return isFirst
+    return isFirst && this.#draft.key === undefined
   }
 
   async #copy(workload: string): Promise<void> {
@@ -358,7 +371,7 @@ class Taking {
         part = { ...written, ...found, jurisdictions: contents.rules.jurisdictionsOf(workload) }
       },
       this.#options.signal,
-      { isForFile: kind === undefined && this.#isFirstTry(workload) },
+      { isForFile: kind === undefined && this.#mayPipe(workload) },
     )
     if (isThere && part !== undefined) this.parts.push(part)
     else this.leftOut.push(`the workload ${workload}, which has ended`)
@@ -373,9 +386,9 @@ class Taking {
     const grant = await store.use(signal, () => node.ownership.current(workload))
     const home = grant !== undefined && grant.ended === undefined ? grant.owner : machines.list().find(({ id }) => id === workload)?.node
     if (home === undefined) return void this.leftOut.push(`the machine ${workload}, which has ended and has no disks`)
-    const base = await this.#draft.baseOf(name)
+    const base = await this.#options.soundBaseOf(name)
     let taken: (Part & Pick<ArchiveReport, 'leftOut' | 'since'>) | undefined
-    await machines.copy(workload, { node: home, since: base?.state, isForFile: this.#isFirstTry(workload), signal }, async (bytes) => {
+    await machines.copy(workload, { node: home, since: base?.state, isForFile: this.#mayPipe(workload), signal }, async (bytes) => {
       let report: ArchiveReport = { isOff: false, leftOut: [] }
       const written = await this.#draft.add(name, bytes, async (passing) => {
         // An archive that this process has written to a file got its digest from that file, so reading it again would prove nothing.

@@ -7,6 +7,7 @@ import { LAST_BACKUPS } from '../store/backup-outcomes.js'
 import { specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
 import { IMAGE_NOTES } from '../store/image-copies.js'
+import { COPIES } from '../store/leftovers.js'
 import { entryFor } from '../store/revisions.js'
 import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
 import { collectProgram, unusedPrograms } from '../store/stored-programs.js'
@@ -92,9 +93,11 @@ export class Tidier {
       store.under(prefix).flatMap(([name, { value }]) => (isLeft(name, value) ? [prefix + name] : []))
     const keys = [
       ...['memos/', 'checks/', 'calls/', 'settings/'].flatMap((prefix) => keysUnder(prefix, (name) => !contents.declared.has(name))),
-      ...keysUnder(
-        'bindings/workload/',
-        (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),
+      ...['bindings/workload/', COPIES].flatMap((prefix) =>
+        keysUnder(
+          prefix,
+          (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),
+        ),
       ),
       ...keysUnder(LEFT_NOTES, (name) => store.get(`specs/workload/${name}`) === undefined),
       ...keysUnder('backups/spec/', (name) => store.get(`specs/backup/${name}`) === undefined),

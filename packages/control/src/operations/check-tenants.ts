@@ -6,7 +6,9 @@ import type { Parts } from '../loop/parts.js'
 import { type Declared, declaredBy, useOf } from '../plan/declared.js'
 import { refusal } from '../specs/check-specs.js'
 import type { Spec, TenantSpec } from '../specs/spec.js'
+import type { AuditRecord } from '../store/audit-log.js'
 import { specKey } from '../store/contents.js'
+import { DELETED_TENANTS } from '../store/leftovers.js'
 import { whyOverQuota } from '../tenants/quota.js'
 
 /** The store uses these prefixes itself. */
@@ -23,6 +25,7 @@ export async function checkTenants(
   parts: Parts,
   specs: readonly Spec<string>[],
   call: Pick<OperationCall, 'signal' | 'tenant'>,
+  { isRestored = false }: { readonly isRestored?: boolean } = {},
 ): Promise<void> {
   const { contents } = parts
   const { declared, rules } = contents
@@ -31,6 +34,11 @@ export async function checkTenants(
   const planned = declaredBy(all)
   const tenants = all.flatMap(({ spec }) => (spec.kind === 'tenant' ? [spec] : []))
   const mistakes = new Set<string | undefined>()
+  const added = specs.flatMap(({ kind, name }) => (kind === 'tenant' && !rules.tenant(name) ? [name] : []))
+  for (const name of isRestored ? [] : await deletedAmong(parts, added, call.signal))
+    mistakes.add(
+      `a tenant ${name} was deleted, and a new one would read its old keys, logs and records: choose another name, or bring it back with dwcp backup restore --tenant ${name} --in-place`,
+    )
   for (const spec of specs) {
     if (spec.kind !== 'tenant') continue
     const inUse = rules.tenant(spec.name) ? undefined : await nameInUse(parts, spec.name, call.signal)
@@ -52,6 +60,15 @@ export async function checkTenants(
     const why = whyOverQuota(quota, Object.fromEntries(grown))
     if (why !== undefined) throw controlError('ERR_CONTROL_QUOTA', `the tenant ${name} would pass ${why}`)
   }
+}
+
+/** Version 3.4.0 has left no mark of a deleted tenant, so the audit log is asked too. */
+async function deletedAmong({ audit, store }: Parts, names: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
+  if (names.length === 0) return []
+  const isDeletion = ({ details, subject, what }: AuditRecord): boolean =>
+    what === 'delete' && details?.['kind'] === 'tenant' && names.includes(subject ?? '')
+  const records = await audit.list(Number.POSITIVE_INFINITY, isDeletion, signal)
+  return names.filter((name) => store.get(DELETED_TENANTS + name) !== undefined || records.some(({ subject }) => subject === name))
 }
 
 /** Names one thing that a tenant of this name has, or would get by being declared. */

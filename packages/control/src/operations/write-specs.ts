@@ -65,7 +65,7 @@ interface Order {
   readonly specs: readonly unknown[]
   readonly dryRun?: boolean | undefined
   readonly retry?: boolean | undefined
-  /** Set for the specs of a backup, whose machines need no image. */
+  /** Set for the specs of a backup, whose machines need no image, and whose tenants may have been deleted. */
   readonly isRestored?: boolean
   /** The revision that the one spec is a copy of, and the stored spec that it must replace. */
   readonly rollback?: { readonly to: number; readonly from: StoredSpec }
@@ -111,7 +111,7 @@ export async function writeSpecs(
     const { kind = '', name = '' } = rollback?.from.spec ?? {}
     if (rollback !== undefined && contents.spec(kind, name)?.revision !== rollback.from.revision)
       throw controlError('ERR_CONTROL_REPLACED', `the ${kind} spec ${name} was changed meanwhile: see dwcp history ${name}`)
-    await checkTenants(parts, specs, call)
+    await checkTenants(parts, specs, call, { isRestored })
     const changes = changesOf(parts, specs, { dryRun, retry, tenant })
     if (!dryRun && !isRestored) await takeImages(parts, specs, signal)
     if (!dryRun) await sealed.store()

@@ -6,19 +6,31 @@ import { isMachine } from '../specs/image-specs.js'
 import { namesOf, type SpecName } from '../specs/spec.js'
 import { outcomeKey } from './backup-outcomes.js'
 import type { Contents } from './contents.js'
-import { deleteLive, type Store } from './store.js'
+import { deleteLive, putLive, type Store } from './store.js'
 import { counterKey } from './store-quota.js'
 import { deleteProgramsOf } from './stored-programs.js'
 
 /** What the member that rents machines notes of each. */
 const Rented = v.object({ pool: v.string() })
 
+/** Below this, each copy that was restored under another name has its originals, until it ends. The nodes read it for its effects. */
+export const COPIES = 'copies/'
+/** Below this, a key marks the name of each tenant that was ever deleted. */
+export const DELETED_TENANTS = 'deleted-tenants/'
+
 /** The steps that delete what the store has about a spec. The loop does that for workloads, once they have ended. */
 export function leftoversOf({ kind, name }: SpecName): readonly TransactionStep[] {
   if (kind === 'backup') return [deleteLive(outcomeKey('spec', name))]
   if (kind !== 'tenant') return []
   const outcomes = [deleteLive(outcomeKey('backup', name)), deleteLive(outcomeKey('drill', name))]
-  return [...outcomes, { delete: counterKey(name) }, { delete: { prefix: `${SECRETS_PREFIX}${name}/` } }, ...deleteProgramsOf(name)]
+  const tombstone = putLive(DELETED_TENANTS + name, {})
+  return [
+    tombstone,
+    ...outcomes,
+    { delete: counterKey(name) },
+    { delete: { prefix: `${SECRETS_PREFIX}${name}/` } },
+    ...deleteProgramsOf(name),
+  ]
 }
 
 /** Says what the deletion of a spec does not reach. */

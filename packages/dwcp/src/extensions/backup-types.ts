@@ -19,6 +19,8 @@ export interface CheckpointReport {
   readonly program: string
   readonly memoryDigest: string
   readonly memoryBytes: number
+  /** Set for a class that gives its later effects new numbers when it is restored. */
+  readonly isRenumbered?: true
   /** The options with which `run` starts it as it was kept. */
   readonly options: {
     readonly demand?: Partial<NodeResources>

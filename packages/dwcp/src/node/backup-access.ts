@@ -1,12 +1,14 @@
 import { join } from 'node:path'
-import type { Kv } from '@dwcp/acp'
+import type { Kv, KvEntry } from '@dwcp/acp'
 import type { SystemState } from '@dwcp/ass'
 import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type DurableSettings, DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
+import * as v from 'valibot'
 import type { BackupAccess, CheckpointReport } from '../extensions/backup-types.js'
 import type { Feature } from '../fleet/features.js'
 import { machineBackups } from '../kinds/machines/backups.js'
+import type { Original } from '../kinds/programs/calls/effect-runner.js'
 import type { Secrets } from '../kinds/programs/settings/secrets.js'
 import { RETRY_MS } from '../limits.js'
 import { asAdministrator } from '../membership/group-members.js'
@@ -14,6 +16,8 @@ import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 const RESTORING_KEY = 'dwcp/restoring'
+const COPIES_PREFIX = 'dwcp/control/live/copies/'
+const Copy = v.pipe(v.string(), v.parseJson(), v.object({ originals: v.array(v.object({ workload: v.string(), untilMs: v.number() })) }))
 
 export function backupAccess(
   context: NodeContext,
@@ -70,12 +74,25 @@ export function backupAccess(
   }
 }
 
-/** Resolves when no restore is under way. This member's copy is enough: the key was written to the log before the workload's grant. */
-export async function untilRestored({ clock, group }: NodeContext, signal: AbortSignal): Promise<void> {
-  if (group === undefined) return
+/**
+ * Resolves when no restore is under way. This member's copy is enough: the keys were written to the log before the workload's grant.
+ *
+ * @returns the workloads that this one is a restored copy of, oldest first
+ */
+export async function untilRestored(
+  { clock, group }: NodeContext,
+  workload: WorkloadId,
+  signal: AbortSignal,
+): Promise<readonly Original[]> {
+  if (group === undefined) return []
   const kv = await unlessAborted(signal, group.kv)
-  const read = (own: Kv): Promise<unknown> => own.get(RESTORING_KEY, { stale: true, signal })
-  while (await read(kv).catch(() => asAdministrator(group.kv, signal).then(read))) await sleep(clock, RETRY_MS, signal)
+  const read = (key: string): Promise<KvEntry | undefined> => {
+    const get = (own: Kv): Promise<KvEntry | undefined> => own.get(key, { stale: true, signal })
+    return get(kv).catch(() => asAdministrator(group.kv, signal).then(get))
+  }
+  while (await read(RESTORING_KEY)) await sleep(clock, RETRY_MS, signal)
+  const copy = await read(COPIES_PREFIX + workload)
+  return copy === undefined ? [] : v.parse(Copy, Buffer.from(copy.value).toString()).originals
 }
 
 async function reportOf({ settings, ...digests }: CheckpointSummary): Promise<CheckpointReport> {

@@ -269,7 +269,7 @@ async function openParts(
   // A group knows of a workload whose node is away. Without one, a call to it would be told that there is none.
   const away = (): readonly WorkloadId[] => (group ? [] : fleet.view.durableAway().filter((workload) => !runtime.table.has(workload)))
   // Only now can a call to another workload find it in the fleet.
-  const restored = (signal: AbortSignal): Promise<void> => untilRestored(context, signal)
+  const restored = untilRestored.bind(undefined, context)
   const effects = { restored, options, router, rules, away, closing, clock, logger }
   own(runtime.table.programs.attend((program) => void runEffects(program, effects)))
   const give = (order: string, workload: WorkloadId): Promise<unknown> =>

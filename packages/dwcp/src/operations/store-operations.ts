@@ -7,6 +7,9 @@ import { asAdministrator } from '../membership/group-members.js'
 import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation, operationError } from './entry/operation.js'
 import { Amount, Base64, Count, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { holdLock } from './hold-lock.js'
+import { ADMISSIONS, handOverKeys, rightsKeys } from './kept-rights.js'
+
+type Backup = Parameters<Kv['restore']>[0]
 
 const LOCK_TTL_MS = 10_000
 /** The control plane and the API keep their keys here. Only a key or a prefix that begins with this reaches them. */
@@ -26,6 +29,7 @@ const Entry: v.GenericSchema<unknown, object> = v.pipe(v.object({ ...VERSION, va
 /** A deletion has no value. */
 const Change: v.GenericSchema<unknown, object> = v.pipe(v.object({ ...VERSION, value: v.optional(Base64) }), v.description('change'))
 const Keys = v.object({ key: v.optional(v.string()), prefix: v.optional(v.string()) })
+const Rights = v.optional(v.picklist(['restore', 'drop']))
 const Limits = v.object({ storeBytesMax: v.optional(Count), revisionsKept: v.optional(Count) })
 const StoreStatus = v.object({ revision: Count, keptRevision: v.optional(Count), storeBytes: v.optional(Count), ...Limits.entries })
 
@@ -183,28 +187,25 @@ export const STORE_OPERATIONS: Operations = {
   }),
 
   'kv.import': operation({
-    summary: 'Replaces the store by a backup.',
+    summary: 'Replaces the store by a backup. No token, secret, peer or tenant that has gone comes back, unless `rights` is `restore`.',
     ...ADMINISTER,
-    args: v.object({ bytes: Base64 }),
+    args: v.object({ bytes: Base64, rights: Rights }),
+    newArguments: ['rights'],
+    audited: ['rights'],
     result: NoResult,
-    preview: ({ bytes }, context) => previewRestore([uploadedBackup(bytes, context)], context),
-    async handle({ bytes }, context) {
-      const backup = uploadedBackup(bytes, context)
-      await (await storeOf(context)).restore([backup], { signal: context.signal })
-      return null
-    },
+    preview: ({ bytes, rights }, context) => previewRestore([uploadedBackup(bytes, context)], rights, context),
+    handle: async ({ bytes, rights }, context) => restore([uploadedBackup(bytes, context)], rights, context),
   }),
 
   'kv.restore': operation({
-    summary: 'Replaces the store by a backup in a file of the node.',
+    summary: 'Does `kv.import` with a backup in a file of the node.',
     right: 'administer',
-    args: v.object({ file: Text }),
+    args: v.object({ file: Text, rights: Rights }),
+    newArguments: ['rights'],
+    audited: ['rights'],
     result: NoResult,
-    preview: ({ file }, context) => previewRestore(readLazily(file), context),
-    async handle({ file }, context) {
-      await (await storeOf(context)).restore(createReadStream(file), { signal: context.signal })
-      return null
-    },
+    preview: ({ file, rights }, context) => previewRestore(readLazily(file), rights, context),
+    handle: ({ file, rights }, context) => restore(readLazily(file), rights, context),
   }),
 }
 
@@ -247,12 +248,21 @@ async function* readLazily(file: string): AsyncIterable<Uint8Array> {
   yield* createReadStream(file)
 }
 
-async function previewRestore(backup: Parameters<Kv['restore']>[0], context: OperationContext): Promise<readonly string[]> {
+async function restore(backup: Backup, rights: v.InferOutput<typeof Rights>, context: OperationContext): Promise<null> {
+  const { signal } = context
+  const kv = await storeOf(context)
+  const keepsAccess = rights !== 'restore'
+  const keep = [...(await handOverKeys(kv, signal)), ...(keepsAccess ? await rightsKeys(kv, signal) : [])]
+  await kv.restore(backup, { keep, keepIfInBackup: keepsAccess ? ADMISSIONS : [], keepsAccess, signal })
+  return null
+}
+
+async function previewRestore(backup: Backup, rights: v.InferOutput<typeof Rights>, context: OperationContext): Promise<readonly string[]> {
   const { signal } = context
   const kv = await storeOf(context)
   await kv.restore(backup, { signal, dryRun: true })
   return [
-    `the backup is whole, and would replace all ${await countKeys(kv, { prefix: '' }, signal)} keys of the store, with its specs and tokens`,
+    `the backup is whole, and would replace all ${await countKeys(kv, { prefix: '' }, signal)} keys of the store, with its specs and tokens${rights === 'restore' ? '' : ', but bring back no right that was taken away'}`,
   ]
 }
 

@@ -148,8 +148,8 @@ export interface ApiOperations {
   'kv.lock': { args: { name: string; ttlMs?: number }; result: null }
   /** Sends a backup of the store as events `{ bytes }` in base64. */
   'kv.export': { args: Record<string, unknown>; result: null }
-  /** Replaces the store by a backup. */
-  'kv.import': { args: { bytes: string; dryRun?: boolean }; result: null }
+  /** Replaces the store by a backup. No token, secret, peer or tenant that has gone comes back, unless `rights` is `restore`. */
+  'kv.import': { args: { bytes: string; rights?: "restore" | "drop"; dryRun?: boolean }; result: null }
   /** Writes a key of a map, or deletes it if there is no `value`. */
   'state.write': { args: { map: string; key: string; value?: unknown; strong?: boolean; dryRun?: boolean }; result: { consistency: "eventual" | "strong"; copies?: number } }
   /** Reads a key of a map. Bytes in a value become `{ hex }`. */

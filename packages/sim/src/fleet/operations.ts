@@ -6,7 +6,7 @@ import { loseTenth, measureStarts, startMany } from './large-fleet.js'
 import { beginMove } from './moves.js'
 import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
-import { loseHosts, loseSite, replaceHosts, wipeHost, wipeTwoHosts } from './recovery.js'
+import { loseHosts, loseSite, passphraseOf, replaceHosts, wipeHost, wipeTwoHosts } from './recovery.js'
 import type { Run, Scene } from './run-state.js'
 import { writeBurst } from './store-users.js'
 import { BAD_VERSION, Workload } from './workload.js'
@@ -79,7 +79,7 @@ async function backUp({ fleet, run }: Scene): Promise<void> {
   await insist(run, 'a backup', async () => {
     const counts = new Map([...run.workloads].flatMap(([id, { isServing, ledger }]) => (isServing ? [[id, ledger.acknowledged]] : [])))
     const keys = run.keys.length
-    const isTaken = await succeeds(fleet.first, `backup run --to backups${fleet.options.identities ? ' --passphrase-file passphrase' : ''}`)
+    const isTaken = await succeeds(fleet.first, `backup run --to backups${passphraseOf(fleet)}`)
     if (isTaken) run.backup = { counts, keys }
     return isTaken
   })
@@ -91,7 +91,7 @@ async function restoreInPlace(scene: Scene): Promise<void> {
   if (kept === undefined || scene.workload?.options.kind === 'machine') return
   await replaceState(scene, async (workload) => {
     const { id, isClass, ledger } = workload
-    const line = `backup restore --from backups --workload ${id} --in-place`
+    const line = `backup restore --from backups${passphraseOf(fleet)} --workload ${id} --in-place`
     if (!(await succeeds(fleet.first, `${line} --dry-run`))) return false
     ledger.allowLoss(kept)
     // The backup may have an earlier release.
@@ -190,7 +190,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     async perform({ fleet, run, workload }) {
       const loss = run.lost.get(workload?.id ?? '')
       if (loss) loss.isDecided = true
-      const isRestored = await succeeds(fleet.first, `backup restore --from backups --workload ${workload?.id} --yes`)
+      const isRestored = await succeeds(fleet.first, `backup restore --from backups${passphraseOf(fleet)} --workload ${workload?.id} --yes`)
       if (loss) loss.isDecided = isRestored
     },
   },

@@ -10,6 +10,9 @@ const GOSSIP_MS = 1000
 /** What the operator keeps outside the fleet. */
 const KEPT_ELSEWHERE = new RegExp(`^${HOME}/(backups|passphrase)`)
 
+/** The option that a backup of this fleet is taken and restored with. */
+export const passphraseOf = ({ options }: Fleet): string => (options.identities ? ' --passphrase-file passphrase' : '')
+
 /** Switches hosts off for good. If the first one is among them, another gets the backups, and from those the authority. */
 export async function loseHosts(scene: Scene, lost: readonly NodeHost[]): Promise<void> {
   const { fleet } = scene
@@ -133,7 +136,7 @@ async function bringBack({ fleet, lost }: Run, workload: Workload): Promise<bool
   if (Object.values(workload.views()).some((view) => view?.status === 'failed')) await fleet.first.dwcp(`revive ${id}`)
   else if (loss !== undefined) {
     loss.isDecided = true
-    const line = `backup restore --from backups --workload ${id}${loss.backupTime ? ` --at ${loss.backupTime}` : ''} --yes`
+    const line = `backup restore --from backups${passphraseOf(fleet)} --workload ${id}${loss.backupTime ? ` --at ${loss.backupTime}` : ''} --yes`
     await fleet.first.dwcp(options.isDeclared || loss.isInPlace ? `${line} --in-place` : line)
   }
   return false

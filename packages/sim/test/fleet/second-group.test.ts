@@ -38,7 +38,7 @@ test('a first host with its identity from a backup begins a group only under a n
     a.flags = undefined
     await a.wipe()
     a.host.disk.erase(/\/identity/)
-    await fleet.must(a, 'backup restore --from backups --identity identity --passphrase-file passphrase --yes')
+    await fleet.must(a, 'backup restore --from backups --identity identity --passphrase-file passphrase --rights restore --yes')
     await startEmpty(fleet, a, '--group n0')
     expect((await fleet.must(a, 'kv get colour')).stdout).toBe('red\n')
 

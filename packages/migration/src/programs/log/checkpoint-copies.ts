@@ -4,6 +4,7 @@ import type { RunSender, StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { hasFileHashes } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../errors.js'
+import { canRenumber } from '../worker/rewinding.js'
 import { partsOfFile, pipedPath } from './checkpoint-file.js'
 import { CheckpointBody, type CheckpointPart, type CheckpointState, decodeParts, encodeParts } from './checkpoint-format.js'
 import { writeCheckpoint } from './checkpoint-writer.js'
@@ -39,8 +40,15 @@ export async function stateOf(parts: AsyncIterable<CheckpointPart>): Promise<Che
 }
 
 export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<CheckpointSummary> {
-  const state = await stateOf(parts)
-  return { program: state.program, memoryDigest: state.memoryDigest, memoryBytes: state.memoryBytes, settings: state.profile.settings }
+  let traits: Pick<CheckpointSummary, 'isRenumbered'> = {}
+  async function* passing(): AsyncGenerator<CheckpointPart> {
+    for await (const part of parts) {
+      if (part.kind === 'module' && canRenumber(part.module)) traits = { isRenumbered: true }
+      yield part
+    }
+  }
+  const { memoryBytes, memoryDigest, profile, program } = await stateOf(passing())
+  return { program, memoryDigest, memoryBytes, settings: profile.settings, ...traits }
 }
 
 /** Gives the last checkpoint of a disk to `sink`, until one of the signals aborts. */

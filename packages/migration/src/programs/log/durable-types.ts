@@ -171,6 +171,8 @@ export interface CheckpointSummary {
   readonly memoryDigest: string
   readonly memoryBytes: number
   readonly settings: DurableSettings
+  /** Set for a class that gives its later effects new numbers when it is restored. */
+  readonly isRenumbered?: true
 }
 
 /** Receives a durable workload. When `import` resolves, the state is on this node's disk, and `discard` leaves it there. */

@@ -51,10 +51,15 @@ export async function predecessorOf(
     // The clock of a namesake may be behind the one that the memory knows.
     await next.thread.call('rewind', { saved, present: newSeeds()({ ...host, nowMs: Math.max(host.nowMs, saved.nowMs) }) })
     await next.thread.call('record', { failure: null, refused })
-    if (payload !== undefined) next.thread.request({ client: `${NOTICE_CLIENT}env`, sequence: log.index, payload }).catch(() => undefined)
+    sendFirstRequest(next, payload, log.index)
     return { next, report: undefined }
   } catch (error) {
     await Promise.all([next?.close(), parts.return(undefined)])
     throw error
   }
+}
+
+/** Queues a request of the node ahead of all others. */
+export function sendFirstRequest({ thread }: Instance, payload: Uint8Array | undefined, sequence: number): void {
+  if (payload !== undefined) thread.request({ client: `${NOTICE_CLIENT}env`, sequence, payload }).catch(() => undefined)
 }

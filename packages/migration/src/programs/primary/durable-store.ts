@@ -21,6 +21,7 @@ import { Instance, type Runtime } from '../log/instance.js'
 import { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
 import { recover } from '../log/recovery.js'
+import { sendFirstRequest } from '../log/revert.js'
 import { Sleeper } from '../log/sleeper.js'
 import { verifyStored } from '../log/stored-check.js'
 import type { WorkloadLog, WriteAheadLog } from '../log/write-ahead-log.js'
@@ -169,8 +170,12 @@ class FileStore implements DurableStore {
   ): Promise<DurableWorkload> {
     return this.#load(id, epoch, async (disk) => {
       // A workload that is handed over keeps its life, and has lost nothing.
-      const instance = await this.#restore(disk, checkpoint, epoch, { ...profile, isFromBackup: profile.life === undefined })
-      return [await saved(instance, disk, { term: epoch, signal: this.#closed.signal }), []]
+      const isFromBackup = profile.life === undefined
+      const instance = await this.#restore(disk, checkpoint, epoch, { ...profile, isFromBackup })
+      await saved(instance, disk, { term: epoch, signal: this.#closed.signal })
+      // No call or timer of a backup may meet a secret that was deleted since.
+      if (isFromBackup) sendFirstRequest(instance, await this.#runtime.firstRequestOf?.(id, instance.module), disk.state.index)
+      return [instance, []]
     })
   }
 

@@ -20,9 +20,11 @@ export function newSeeds(): (state: HostState) => HostState {
   return (state) => ({ ...state, seed, random: SeededRandom.seeded(seed).state(), ...(state.secret && { secret }) })
 }
 
+export const canRenumber = (module: Uint8Array): boolean => readModule(module).exports.has('rewind')
+
 /** Lets a class go on with new numbers of effects and events. An effect that is under way keeps its key. The change is in no checkpoint yet. */
 export async function renumber(instance: Loaded, { begun }: HostState): Promise<void> {
-  if (!readModule(instance.module).exports.has('rewind')) return
+  if (!canRenumber(instance.module)) return
   await instance.thread.call('tellRewound', begun)
   instance.isUnsaved = true
 }

@@ -22,10 +22,16 @@ import { fetchFor } from './outgoing-fetch.js'
 import type { EffectOptions } from './program-types.js'
 import { isPutOff, PUT_OFF_MS } from './put-off-results.js'
 
+/** The name that a restored copy has had until a backup was taken. */
+export interface Original {
+  readonly workload: WorkloadId
+  readonly untilMs: number
+}
+
 export interface EffectParts extends CallParts {
   readonly options: EffectOptions
-  /** Resolves when no restore of the cluster is under way. */
-  readonly restored: (signal: AbortSignal) => Promise<void>
+  /** Resolves when no restore of the cluster is under way, with the originals of a workload that is a copy. */
+  readonly restored: (workload: WorkloadId, signal: AbortSignal) => Promise<readonly Original[]>
   /** Aborted when the node begins to close. */
   readonly closing: AbortSignal
 }
@@ -48,6 +54,7 @@ export class EffectRunner {
   #hasCaughtUp = false
   /** How many results the program has been given and has not taken yet. */
   #givenCount = 0
+  #originals: readonly Original[] | undefined
 
   constructor(program: OwnedProgram, parts: EffectParts) {
     this.#program = program
@@ -65,13 +72,11 @@ export class EffectRunner {
   async run(): Promise<void> {
     const { signal } = this.#program
     let after = 0
-    let isRestored = false
     let maxMemoryBytes: number | undefined
     const onHeld = (): void => void (this.#hasCaughtUp = true)
     while (!signal.aborted) {
       try {
-        if (!isRestored) await this.#parts.restored(signal)
-        isRestored = true
+        this.#originals ??= await this.#parts.restored(this.#program.id, signal)
         // A program that has fallen asleep with nothing under way begins no effect before something else wakes it.
         if (this.#program.sleep?.isBusy === false) {
           onHeld()
@@ -132,7 +137,9 @@ export class EffectRunner {
     const { id: workload, signal } = this.#program
     const { clock, logger, options, rules } = this.#parts
     const tenant = rules.tenantOf(workload)
-    if (effect.kind === 'call') return this.#calls.make(effect, nameFor(workload, effect.incarnation), !this.#hasCaughtUp)
+    // A restore renumbers effects from its time in microseconds. So a lower number was given by the original, and keeps its key.
+    const author = this.#originals?.find(({ untilMs }) => effect.id < untilMs * 1000)?.workload ?? workload
+    if (effect.kind === 'call') return this.#calls.make(effect, nameFor(author, effect.incarnation), !this.#hasCaughtUp)
     const served = this.#downloads.serve(effect)
     if (served !== undefined) return served
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
@@ -145,7 +152,7 @@ export class EffectRunner {
       Object.assign(new Error(`${what} has not ended within ${timeoutMs} ms (effectTimeoutMs)`), { name: 'TimeoutError' }),
     )
     // The key goes to strangers, and must not tell them the name under which the program calls other workloads.
-    const context = { workload, idempotencyKey: nameFor(workload, effect.key), signal: abort.signal }
+    const context = { workload, idempotencyKey: nameFor(author, effect.key), signal: abort.signal }
     try {
       signal.throwIfAborted()
       const rights = { tenant, allowFetch: options.allowFetch ?? [], isAllowed: this.#isAllowed }

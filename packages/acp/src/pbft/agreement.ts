@@ -110,6 +110,7 @@ export class Agreement {
     this.takePrepare(statement)
     const aheadMs = batch.timeMs - this.#peers.timeMs
     if (slot.accepted?.view === view || aheadMs > TIME_AHEAD_MS || aheadMs < -TIME_BEHIND_MS) return
+    if (!batch.requests.every((request) => this.#replica.options.admits(request))) return
     this.#slots.record({ kind: 'batch', sequence, digest, batch })
     this.#pool.proposed(batch)
     // Besides the proposal, a prepare may have come from a member that has left the fast path.

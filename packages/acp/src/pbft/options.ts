@@ -1,4 +1,6 @@
-/** Timeouts of a PBFT member, and how much it puts into one message. */
+import type { Request } from './data/message.js'
+
+/** Timeouts of a PBFT member, and what it puts into one message. */
 export interface PbftOptions {
   /** How long a request may wait, beyond some round trips, before the primary is suspected. It doubles with each failed view. */
   readonly electionTimeoutMs: number
@@ -10,6 +12,8 @@ export interface PbftOptions {
   readonly messageBytes: number
   /** The most commands that a member signs together. */
   readonly commandsPerSignature: number
+  /** Whether this member proposes a request, and votes for it. It executes one that the others have decided in any case. */
+  readonly admits: (request: Request) => boolean
 }
 
 export const PBFT_DEFAULTS: PbftOptions = {
@@ -18,6 +22,7 @@ export const PBFT_DEFAULTS: PbftOptions = {
   batchBytes: 262_144,
   messageBytes: 1_048_576,
   commandsPerSignature: 256,
+  admits: () => true,
 }
 
 /** The members sign a checkpoint after so many batches. */

@@ -72,7 +72,7 @@ export class RequestPool {
     const { statement } = request
     const { nowMs } = this.#replica
     const queue = this.#queues.get(statement.signer)
-    if (queue === undefined || !this.wants(request)) return
+    if (queue === undefined || !this.wants(request) || !this.#replica.options.admits(request)) return
     if (statement.view > queue.starts) restart(queue, statement.view)
     const known = queue.pending.get(statement.sequence)
     if (known) return this.#replica.compare([known.request.statement, statement])
@@ -134,6 +134,8 @@ export class RequestPool {
       queue.proposed = queue.executed
       queue.waitingMs = this.#replica.nowMs
       for (const pending of queue.pending.values()) pending.forwardedMs = undefined
+      // The author may have lost a right since. No primary could get such a request decided, and each would be blamed for that.
+      if (![...queue.pending.values()].every(({ request }) => this.#replica.options.admits(request))) restart(queue, queue.starts)
     }
   }
 

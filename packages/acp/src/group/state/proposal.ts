@@ -46,8 +46,13 @@ export function withTimestamp(timeMs: number, proposal: Uint8Array): Uint8Array 
 /** @throws `ERR_ACP_MALFORMED` */
 export function decodeTimestamped(bytes: Uint8Array): Proposal & { readonly timeMs: number } {
   const from = wireReader(bytes)
-  const timeMs = from.u64()
+  return { timeMs: from.u64(), ...decodeProposal(from.rest()) }
+}
+
+/** @throws `ERR_ACP_MALFORMED` */
+export function decodeProposal(bytes: Uint8Array): Proposal {
+  const from = wireReader(bytes)
   const partition = from.text16()
   const id = from.text16()
-  return { timeMs, partition, id, version: from.u32(), sinceIndex: from.u64(), command: from.rest() }
+  return { partition, id, version: from.u32(), sinceIndex: from.u64(), command: from.rest() }
 }

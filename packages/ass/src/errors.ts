@@ -4,6 +4,7 @@ import { DwcpError, type DwcpErrorOptions } from '@dwcp/interface'
 export type AssErrorCode =
   | 'ERR_ASS_BUSY'
   | 'ERR_ASS_CLOSED'
+  | 'ERR_ASS_DENIED'
   | 'ERR_ASS_DISK_FULL'
   | 'ERR_ASS_DOCUMENT_LIMIT'
   | 'ERR_ASS_EXCLUDED'

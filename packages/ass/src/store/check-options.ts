@@ -12,7 +12,7 @@ export function checkOptions(options: StateOptions): void {
   const { clock, documentLimits, group, logger, signer, timeoutMs, tuning } = options
   for (const name of ['directory', 'formerDirectory', 'fleet', 'region'] as const)
     if (options[name] !== undefined) checkString(name, options[name])
-  for (const name of ['pushesEverything', 'onExcluded', 'onSuspicion'] as const)
+  for (const name of ['pushesEverything', 'sharesWith', 'onExcluded', 'onSuspicion'] as const)
     if (options[name] !== undefined) checkFunction(name, options[name])
   if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
   if (logger !== undefined) checkObject('logger', logger, 'warn')

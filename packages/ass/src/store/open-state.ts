@@ -107,19 +107,24 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
       await disk?.close()
     }
   }
+  /** A node that is left out would read nothing, and its writes would reach nobody. */
+  const shared = (name: string): string => {
+    if (options.sharesWith?.(self) !== false) return checkName(name)
+    throw stateError('ERR_ASS_DENIED', `${self} is not in the trusted domain, and has no shared state: admit it with --role state`)
+  }
   const state: OpenedState = {
     map(name, mapOptions = {}) {
-      checkName(name)
+      shared(name)
       checkObject('options', mapOptions)
       const { rules } = mapOptions
       if (rules !== undefined) maps.setRules(name, rules)
       return new MapHandle(store, maps, name)
     },
-    ownedMap: (name) => ownedMap(store, spaceOf('owned', checkName(name))),
-    set: (name) => sharedSet(store, spaceOf('set', checkName(name))),
-    counter: (name) => sharedCounter(store, spaceOf('counter', checkName(name))),
-    register: (name) => sharedRegister(store, spaceOf('register', checkName(name))),
-    document: (name) => documents.open(checkName(name)),
+    ownedMap: (name) => ownedMap(store, spaceOf('owned', shared(name))),
+    set: (name) => sharedSet(store, spaceOf('set', shared(name))),
+    counter: (name) => sharedCounter(store, spaceOf('counter', shared(name))),
+    register: (name) => sharedRegister(store, spaceOf('register', shared(name))),
+    document: (name) => documents.open(shared(name)),
     maps: () => maps.names(),
     flush: async (flushOptions) =>
       await store.wait(

@@ -27,6 +27,11 @@ export interface StateOptions {
   readonly tuning?: Partial<SyncTuning> | undefined
   /** Whether to push the whole state to peers, as v1 did. It is asked in each round. @defaultValue never */
   readonly pushesEverything?: (() => boolean) | undefined
+  /**
+   * Whether a node, which may be this one, has the state. Any other gets no record, and only its system entries are taken from it.
+   * Undefined means that it is not known yet. @defaultValue every member
+   */
+  readonly sharesWith?: ((node: NodeId) => boolean | undefined) | undefined
   /** Whether a member lives, but this node cannot reach it. `flush` does not wait for such a member. @defaultValue never */
   readonly isUnreachable?: ((node: NodeId) => boolean) | undefined
   /** Called with the verified proof that a node has lied, also for the stored proofs while the state opens. */

@@ -68,7 +68,7 @@ export class AntiEntropy {
     const isKnown = session?.seed === seed.join()
     // This tells the peer that its session is forgotten. Answers from another set would look like lies.
     if (!isKnown && query.kind !== 'compare') return links.reply(peer, { kind: 'done', id })
-    const set = isKnown ? session.set : new KeyedSet(index.items(), seed)
+    const set = isKnown ? session.set : new KeyedSet(host.sharesWith(peer) ? index.items() : [], seed)
     const answer = answerQuery(set, query)
     this.#served.delete(peer)
     if (isKnown || answer.kind === 'summary') this.#served.set(peer, { seed: seed.join(), set, usedAtMs: host.monotonicMs() })

@@ -2,6 +2,8 @@ import { hash } from 'node:crypto'
 import type { NodeId, SignedItem } from '@dwcp/interface'
 import { RECORD } from '../batch/author.js'
 import { decodeBatch, idOf, peekBatch } from '../batch/batch.js'
+import { decodeBody } from '../batch/body.js'
+import { isSystemSpace } from '../spaces.js'
 import { Budget, COSTS } from './budget.js'
 import type { Parcel } from './messages.js'
 import { type Orphan, OrphanPool } from './orphan-pool.js'
@@ -109,6 +111,7 @@ export class Inbox {
       this.#throttled += 1
       return false
     }
+    if (batch !== undefined && !host.sharesWith(peer) && !isOfSystem(bytes)) return false
     const receipt = this.#replica.receive(bytes)
     if (receipt.status === 'known') return true
     links.budget.charge(peer, COSTS.signature)
@@ -137,5 +140,14 @@ export class Inbox {
       default:
         return receipt.status === 'convicted'
     }
+  }
+}
+
+/** Whether a batch writes only what its node says about itself. */
+function isOfSystem(bytes: Uint8Array): boolean {
+  try {
+    return decodeBody(decodeBatch(bytes), '').writes.every(({ space }) => isSystemSpace(space))
+  } catch {
+    return false
   }
 }

@@ -7,6 +7,8 @@ import type { SyncTuning } from './tuning.js'
 
 /** A request is sent this often, with a wait that doubles. */
 const ATTEMPTS = 4
+/** The messages that have records or heartbeats, or that offer records. */
+const REVEALING: ReadonlySet<Message['kind']> = new Set(['have', 'news', 'fetched', 'push', 'heartbeat'])
 
 interface OpenRequest {
   readonly peer: NodeId
@@ -37,6 +39,7 @@ export class PeerLinks {
 
   /** Returns the size of the message. */
   send(peer: NodeId, message: Message): number {
+    if (REVEALING.has(message.kind) && !this.#host.sharesWith(peer)) return 0
     const bytes = this.#codec.encode(message)
     this.counts.sentBytes += bytes.length
     this.#host.send(peer, bytes)

@@ -40,6 +40,7 @@ export interface StateSyncOptions {
   readonly persist: () => Promise<void>
   /** Whether to push the whole state, as v1 did. It is asked each time, so the answer may change. */
   readonly pushesEverything?: (() => boolean) | undefined
+  readonly sharesWith?: ((peer: NodeId) => boolean | undefined) | undefined
   /** Whether a member lives, but this node cannot reach it. */
   readonly isUnreachable?: ((peer: NodeId) => boolean) | undefined
   /** Reports a peer that has sent what no honest one sends. Others cannot check that, so the peer is not excluded. */
@@ -171,6 +172,7 @@ export class StateSync {
         ),
       suspect: (peer, reason) => onSuspicion?.(peer, reason),
       pushesEverything,
+      sharesWith: this.#options.sharesWith ?? (() => true),
       neighbours: () => this.#options.roster.neighbours?.(),
     }
   }

@@ -123,7 +123,7 @@ export class SyncCore implements Disposable {
   /** Waits until this node's published batches are on the disks of `copies` members, or of all that it can reach if those are fewer. */
   confirm(copies: number, onDone: (copies: number) => void, isUnreachable?: (peer: NodeId) => boolean): Disposable {
     const { view } = this.#context
-    const reachable = (peers: readonly NodeId[]): readonly NodeId[] => peers.filter((peer) => !isUnreachable?.(peer))
+    const reachable = (peers: readonly NodeId[]): readonly NodeId[] => this.#sharing(peers).filter((peer) => !isUnreachable?.(peer))
     return new PeerWait(this.#context, {
       candidates() {
         const near = reachable(view.peers)
@@ -148,7 +148,7 @@ export class SyncCore implements Disposable {
   /** Waits until every member that is not gone has on disk all that this node has now, and this node has all that they had by then. */
   stabilize(onDone: () => void): Disposable {
     return new PeerWait(this.#context, {
-      candidates: () => this.#context.view.present,
+      candidates: () => this.#sharing(this.#context.view.present),
       count: Infinity,
       attempt: (peer, done) => this.#askToStore(peer, [], (isStored) => (isStored ? this.#antiEntropy.pull(peer, done) : done(false))),
       onDone,
@@ -163,6 +163,10 @@ export class SyncCore implements Disposable {
   /** Stops listening to the replica. The host ends its timers. */
   [Symbol.dispose](): void {
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]()
+  }
+
+  #sharing(peers: readonly NodeId[]): readonly NodeId[] {
+    return peers.filter((peer) => this.#context.host.sharesWith(peer) !== false)
   }
 
   #meet(peers: readonly NodeId[], appeared: readonly NodeId[]): void {

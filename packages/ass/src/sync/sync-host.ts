@@ -20,6 +20,8 @@ export interface SyncHost {
   verify(items: readonly Endorsement[], done: (results: readonly boolean[]) => void): void
   suspect(peer: NodeId, reason: string): void
   pushesEverything(): boolean
+  /** Whether a peer gets records, and gives more than those of the system. Undefined while that is not known, which allows neither. */
+  sharesWith(peer: NodeId): boolean | undefined
   /** The members to which the node stays connected anyway, if the roster knows them. */
   neighbours(): readonly NodeId[] | undefined
 }

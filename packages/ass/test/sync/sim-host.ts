@@ -25,6 +25,7 @@ export function simHost(machine: Machine, overrides: Partial<SyncHost>): SyncHos
     verify: (items, done) => machine.after(1, () => done(items.map(isEndorsed))),
     suspect: () => undefined,
     pushesEverything: () => false,
+    sharesWith: () => true,
     neighbours: () => undefined,
     ...overrides,
   }

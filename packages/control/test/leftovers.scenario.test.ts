@@ -109,7 +109,7 @@ test('a store that its history has filled does not stop the loop', LONG, async (
   expect((await store.status()).storeBytes).toBeLessThan(100_000)
 })
 
-test('the node that a workload has left deletes its baselines when it ends', LONG, async () => {
+test('the node that a workload has left deletes its baselines when a rule forbids it there, and all do when it ends', LONG, async () => {
   const members = new Members('a')
   const a = await members.start('a', { mode: 'internet' })
   await members.start('b', { mode: 'internet' })
@@ -122,6 +122,12 @@ test('the node that a workload has left deletes its baselines when it ends', LON
       .filter((entry) => entry.isFile())
       .reduce((sum, { name, parentPath }) => sum + statSync(join(parentPath, name)).size, 0)
   await eventually(() => expect(Math.min(bytesOn('a'), bytesOn('b'))).toBeGreaterThan(500_000))
+  await a.control.apply([
+    { kind: 'tenant', name: 'bank' },
+    { kind: 'node', name: 'a', tenant: 'bank' },
+  ])
+  await eventually(() => expect(bytesOn('a')).toBeLessThan(50_000))
+  expect(bytesOn('b')).toBeGreaterThan(500_000)
   await a.node.operations.call('end', { workload: 'cache' })
   await eventually(() => expect(Math.max(bytesOn('a'), bytesOn('b'))).toBeLessThan(50_000))
 })

@@ -259,3 +259,29 @@ test('a log is bounded, keeps its newest lines, and bears a torn file and a lost
     expect(await last()).toContain('anew')
   })
 })
+
+test('each tenant has its own key, and a node that is reserved for one gives up the others', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const b = await members.start('b')
+  await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
+  const keysOn = (id: string): string[] =>
+    readFileSync(join(members.home, id, 'secrets/keys'), 'utf8')
+      .trim()
+      .split('\n')
+  await a.control.apply([
+    { kind: 'tenant', name: 'bank' },
+    { kind: 'tenant', name: 'shop' },
+  ])
+  for (const name of ['bank/vault', 'bank/till', 'shop/cart']) await a.node.env.setSecrets(name, { KEY: SECRET })
+  await eventually(() => expect(keysOn('b')).toHaveLength(2))
+  const [ofBank] = keysOn('a')
+
+  await a.control.apply([{ kind: 'node', name: 'b', tenant: 'bank' }])
+  await eventually(() => expect(keysOn('b')).toEqual([ofBank]))
+  await b.node.env.setSecrets('door', { KEY: SECRET })
+  await eventually(() => expect([keysOn('a').length, keysOn('b')]).toEqual([3, [ofBank]]))
+  for (const name of ['bank/vault', 'shop/cart', 'door'])
+    for (const { node } of [a, b]) expect(await node.env.hasSecret?.(name, 'KEY', SECRET, AbortSignal.timeout(10_000))).toBe(true)
+  expect(keysOn('b')).toEqual([ofBank])
+})

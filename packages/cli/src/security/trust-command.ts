@@ -238,7 +238,7 @@ function withRights(command: Command): Command {
   return command
     .repeated(
       '--role <name>',
-      'a role of the node; request, send and state give an untrusted one that right; can be repeated',
+      'a role of the node; request, send, state and secrets give an untrusted one that right; can be repeated',
       String,
       'none',
     )

@@ -6,7 +6,7 @@ import type { AuditEntry } from '../store/audit-log.js'
 import { LIVE, withRoom } from '../store/store.js'
 import { Leader } from './leader.js'
 import { hasLossNotes } from './lost-state.js'
-import type { Parts } from './parts.js'
+import { isUntrustedMember, type Parts } from './parts.js'
 import { clearSeat, ELECTION, expectsSeat, isSeatHeld, LINE, type Place, takeSeat } from './seat.js'
 
 /** What a duty can use while this node leads. */
@@ -70,7 +70,7 @@ export class Election {
 
   /** The others stand only while the group's leader does not, as when it runs no control plane. */
   get #standing(): Standing | false {
-    if (!this.hasWork) return false
+    if (!this.hasWork || isUntrustedMember(this.#parts, this.#parts.node.id)) return false
     if (expectsSeat(this.#parts)) {
       if (this.#parts.node.group.status().role === 'leader') return 'seat'
       if (isSeatHeld(this.#parts)) return false

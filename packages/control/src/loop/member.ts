@@ -13,7 +13,7 @@ import { followInlineSpecs } from './inline-orders.js'
 import { forgetDisks, givenUpDisks, giveUpDisks, hadDisks, markOwnDisks, tendMarks } from './known-disks.js'
 import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
-import type { Parts } from './parts.js'
+import { isUntrustedMember, type Parts } from './parts.js'
 import { releasedTo, settingsNamed } from './released-settings.js'
 import { specThatLeft, workloadsOf } from './spec-names.js'
 
@@ -69,6 +69,7 @@ export class Member {
   /** Tells the loop of the workloads that use more than they demand. */
   async #reportUsage(): Promise<void> {
     const { contents, node, store } = this.#parts
+    if (isUntrustedMember(this.#parts, node.id)) return
     const usage = new Map<string, NodeResources>()
     for (const { workload: name } of node.ownership.allKnown(node.id)) {
       const { demand } = contents.declared.get(name) ?? {}
@@ -89,7 +90,9 @@ export class Member {
   /** The leader of the group notes the losses that no spec is about, since a group without specs runs no loop. */
   async #noteLosses(): Promise<void> {
     const { contents, node, store } = this.#parts
-    if (node.group.status().role !== 'leader' || store.revision < 0) return
+    const { leader, role } = node.group.status()
+    const isNoter = isUntrustedMember(this.#parts, leader) ? !isUntrustedMember(this.#parts, node.id) : role === 'leader'
+    if (!isNoter || store.revision < 0) return
     await tendMarks(this.#parts)
     for (const name of allLost(this.#parts).keys()) if (!contents.declared.has(name)) await keepLoss(this.#parts, name, store.closing)
   }

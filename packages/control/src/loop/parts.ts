@@ -20,3 +20,7 @@ export interface Parts {
   /** Logs an error of work in the background, which is tried again. */
   readonly report: (error: unknown) => void
 }
+
+/** The group takes no write of the control plane from such a member. Only a PBFT group can have one. */
+export const isUntrustedMember = ({ node }: Parts, member: string | undefined): boolean =>
+  node.group.status().protocol === 'pbft' && node.fleet.nodes().some(({ domain, id }) => id === member && domain === 'untrusted')

@@ -206,7 +206,9 @@ export class AuditLog {
         const why = `${this.#lost} changes were not recorded, since the store could not be written for too long`
         if (this.#lost > 0) this.#waiting.push(this.#stamp({ who: 'loop', what: 'gap', why }))
         this.#lost = 0
-      } catch {
+      } catch (error) {
+        // The log is the trusted members' alone, so these entries would wait for ever.
+        if (isDwcpError(error, 'ERR_ACP_UNTRUSTED') && 'isBeyondLimits' in error.details) return void this.#waiting.splice(0)
         // The store is full or closed. `unwritten` shows that, and the entries are tried again.
         await sleepUntilAborted(clock, PATIENCE_MS, closing)
       }

@@ -67,6 +67,10 @@ export interface DurableParts {
     isGone(node: NodeId): boolean
     isHidden(node: NodeId): boolean
     isUntrusted(node: NodeId): boolean
+    /** Throws unless this node keeps replicas for that one. */
+    requireOwner(node: NodeId): void
+    /** Rejects if the workload would get stored secrets here, which `sender` is not to have. */
+    requireNoSecrets(workload: WorkloadId, sender: NodeId): Promise<void>
     /** Whether another node has published that it has the workload, and that this sleeps. */
     isAsleep(workload: WorkloadId): boolean
     /** Has another node read its copy of a workload. */

@@ -60,7 +60,10 @@ export class ReplicaStores implements AsyncDisposable {
     const [programs, ...others] = this.#stores.values()
     const store = others.find((each) => each.list(id).some((copy) => copy.id === id)) ?? programs
     return {
-      append: (records) => store?.disk(id).append(records) ?? Promise.reject(new TypeError('no store is open')),
+      append: async (records) => {
+        this.#parts.peers.requireOwner(this.#parts.ownership.known(id)?.owner ?? '')
+        return await (store?.disk(id).append(records) ?? Promise.reject(new TypeError('no store is open')))
+      },
       checkpoint: (...written) => this.#checkpoint(id, ...written),
     }
   }
@@ -104,8 +107,11 @@ export class ReplicaStores implements AsyncDisposable {
         'ERR_CORE_UNSUPPORTED',
         `no store of ${self} "takes" the checkpoint of ${id}, which begins with the byte ${head[0]}`,
       )
-    if (kinds.require(kind).capabilities.trustedOnly && peers.isUntrusted(ownership.known(id)?.owner ?? ''))
+    const owner = ownership.known(id)?.owner ?? ''
+    if (kinds.require(kind).capabilities.trustedOnly && peers.isUntrusted(owner))
       throw new DwcpError('ERR_CORE_DENIED', `the owner of ${id} is not in the trusted domain`)
+    peers.requireOwner(owner)
+    await peers.requireNoSecrets(id, owner)
     await this.remove(id, kind)
     const disk: StateDisk = this.of(kind).disk(id)
     return disk.checkpoint(withHead(head, rest), ...others)

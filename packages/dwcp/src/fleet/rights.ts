@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
+import type { MemberLimits } from '@dwcp/acp'
 import { checkObject } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal } from '@dwcp/interface'
 
@@ -27,6 +28,9 @@ interface RightsParts {
   readonly self: NodeId
   readonly restrictions: NodeRights | undefined
   readonly hasTrustStore: boolean
+  /** Undefined while nothing is known of the node. */
+  readonly admissionOf: (node: NodeId) => Pick<Principal, 'domain' | 'roles'> | undefined
+  readonly isMember: (node: NodeId) => boolean
   readonly isExcluded: (node: NodeId) => boolean
   readonly isInOtherFleet: (node: NodeId) => boolean
   /** Throws if this node is in a group, and that one is not. */
@@ -40,6 +44,9 @@ const REFUSED: Readonly<Record<Right, string>> = {
   deploy: 'takes no commands',
   administer: 'takes no such command',
 }
+
+/** The keys of specs, tokens, secrets and the control loop's election. An owner of a durable workload writes its marks itself. */
+const OWN_KEYS = { closedPrefixes: ['dwcp/', 'election/dwcp%2F', 'lock/dwcp%2F'], openPrefixes: ['dwcp/durable/'] }
 
 const refusals = channel('dwcp:refusal')
 
@@ -65,6 +72,13 @@ export class Rights {
     this.#check(peer, 'send')
   }
 
+  /** For the owner of a replica here, whose code this node would run after a failover. @throws `ERR_CORE_DENIED` */
+  requireOwner(nodeId: NodeId): void {
+    const { admissionOf, hasTrustStore, self } = this.#parts
+    const admission = hasTrustStore && nodeId !== self ? admissionOf(nodeId) : undefined
+    if (admission?.domain === 'untrusted') this.#check({ ...admission, nodeId }, 'send')
+  }
+
   /** Whether a peer may send frames to guests, and for them. It is asked for each message, so a refusal is not reported. */
   mayExchangeFrames(peer: Principal): boolean {
     return (!this.#parts.hasTrustStore || peer.domain === 'trusted') && this.#whyNot(peer, 'view') === undefined
@@ -73,6 +87,31 @@ export class Rights {
   /** Whether this node may join a caller to a hidden node. A caller asks again and again, so a refusal is not reported. */
   mayRelay(caller: Principal, target: Principal): boolean {
     return this.#whyNot(caller, 'relay') === undefined && this.#whyNot(target, 'view') === undefined
+  }
+
+  /** Whether a node reads and writes the shared state. A member of the group does, since it has the strong state in its log. */
+  sharesStateWith(node: NodeId): boolean | undefined {
+    const { admissionOf, hasTrustStore, isMember } = this.#parts
+    if (!hasTrustStore) return true
+    const admission = admissionOf(node)
+    return admission?.domain === 'trusted' || isMember(node) || admission?.roles.includes('state')
+  }
+
+  /** Whether a secret may be sent to a node. It needs only a name to say that it runs the secret's workload. */
+  mayGetSecrets(node: NodeId): boolean {
+    const { admissionOf, hasTrustStore } = this.#parts
+    if (!hasTrustStore) return true
+    const admission = admissionOf(node)
+    return admission?.domain === 'trusted' || admission?.roles.includes('secrets') === true
+  }
+
+  /** What a member may not have the group's log do. Undefined for one of the trusted domain. */
+  limitsInLogOf(member: NodeId): MemberLimits | undefined {
+    const { admissionOf, hasTrustStore, self } = this.#parts
+    if (!hasTrustStore) return undefined
+    // A trust store need not list its own node.
+    const { domain, roles } = admissionOf(member) ?? { domain: member === self ? 'trusted' : 'untrusted', roles: [] }
+    return domain === 'trusted' ? undefined : { ...OWN_KEYS, roles }
   }
 
   #check(peer: Principal, right: Right): void {

@@ -109,8 +109,12 @@ export class WorkloadNames {
         return listed.find((holder) => holder.node === node)
       }
     }
+    // An untrusted node can claim any epoch.
+    const doubt = ({ node }: Holder): number => Number(view.member(node)?.domain === 'untrusted')
     const askAll = async (nodes: readonly NodeId[]): Promise<Holder | undefined> =>
-      (await Promise.all(nodes.map(ask))).filter((holder) => holder !== undefined).sort((one, other) => other.epoch - one.epoch)[0]
+      (await Promise.all(nodes.map(ask)))
+        .filter((holder) => holder !== undefined)
+        .sort((one, other) => doubt(one) - doubt(other) || other.epoch - one.epoch)[0]
     const likely = listed.flatMap(({ node, migration }) => (migration && view.isAlive(migration.to) ? [node, migration.to] : [node]))
     const found = await askAll(likely.slice(0, MAX_ASKED))
     if (found !== undefined) return found

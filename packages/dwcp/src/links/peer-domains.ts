@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { credentialsOf, Notifier } from '@dwcp/base'
-import type { Clock, CredentialSource, NodeId, PeerTrust, TlsCredentials, TrustDomain } from '@dwcp/interface'
+import type { Clock, CredentialSource, NodeId, PeerTrust, Principal, TlsCredentials, TrustDomain } from '@dwcp/interface'
+import type { NodeTrust } from '@dwcp/security'
 import { setBounded } from './bounded-map.js'
 import type { Network } from './network.js'
 
@@ -9,17 +10,22 @@ interface DomainOptions {
   readonly trust?: PeerTrust
 }
 
+type Admission = Pick<Principal, 'domain' | 'roles'>
+
 const DIAL_MS = 5_000
+/** How long the list of the trust store is kept. It is needed for each message of some kinds. */
+const LISTED_MS = 500
 
 /** The trust domain of each node, as its last session has shown. Without a trust store, all nodes count as trusted. */
 export class PeerDomains implements Disposable {
   readonly #network: Network
   readonly #options: DomainOptions
   readonly #clock: Clock
-  readonly #domains = new Map<NodeId, TrustDomain>()
+  readonly #domains = new Map<NodeId, Admission>()
   readonly #changed = new Notifier()
   readonly #closing = new AbortController()
-  #own: { readonly cert: TlsCredentials['cert']; readonly domain: TrustDomain } | undefined
+  #own: { readonly cert: TlsCredentials['cert']; readonly admission: Admission } | undefined
+  #listed: { readonly untilMs: number; readonly members: ReadonlyMap<NodeId, Admission> } | undefined
 
   constructor(network: Network, options: DomainOptions, clock: Clock) {
     this.#network = network
@@ -30,7 +36,16 @@ export class PeerDomains implements Disposable {
 
   /** Undefined without a trust store, and for a node with which there has been no session. */
   of(node: NodeId): TrustDomain | undefined {
-    return node === this.#network.transport.self ? this.#ownDomain() : this.#domains.get(node)
+    return this.#shown(node)?.domain
+  }
+
+  /** The domain and the roles of a node. A trust store that lists its members knows them without a session, and knows of later grants. */
+  admissionOf(node: NodeId): Admission | undefined {
+    const { trust } = this.#options
+    const nowMs = this.#clock.monotonicMs()
+    if (listsMembers(trust) && nowMs >= (this.#listed?.untilMs ?? nowMs))
+      this.#listed = { untilMs: nowMs + LISTED_MS, members: new Map(trust.list().members.map((member) => [member.nodeId, member])) }
+    return this.#listed?.members.get(node) ?? this.#shown(node)
   }
 
   isTrusted(node: NodeId): boolean {
@@ -58,23 +73,29 @@ export class PeerDomains implements Disposable {
 
   async #follow(): Promise<void> {
     for await (const { kind, peer } of this.#network.transport.peers({ signal: this.#closing.signal })) {
-      if (kind === 'up') setBounded(this.#domains, peer.nodeId, peer.domain)
+      if (kind === 'up') setBounded(this.#domains, peer.nodeId, peer)
       this.#changed.notify()
     }
   }
 
-  #ownDomain(): TrustDomain | undefined {
+  #shown(node: NodeId): Admission | undefined {
+    return node === this.#network.transport.self ? this.#ownAdmission() : this.#domains.get(node)
+  }
+
+  #ownAdmission(): Admission | undefined {
     const { tls, trust } = this.#options
     if (tls === undefined || trust === undefined) return undefined
-    const { cert } = credentialsOf(tls)
-    if (this.#own?.cert === cert) return this.#own.domain
     try {
-      const { domain } = trust.authenticate([new X509Certificate(cert).raw], this.#clock.nowMs())
-      this.#own = { cert, domain }
-      return domain
+      const { cert } = credentialsOf(tls)
+      if (this.#own?.cert === cert) return this.#own.admission
+      const admission = trust.authenticate([new X509Certificate(cert).raw], this.#clock.nowMs())
+      this.#own = { cert, admission }
+      return admission
     } catch {
       // A trust store need not list its own node.
       return undefined
     }
   }
 }
+
+const listsMembers = (trust: PeerTrust | undefined): trust is PeerTrust & Pick<NodeTrust, 'list'> => trust !== undefined && 'list' in trust

@@ -23,7 +23,7 @@ import { endLostWorkloads } from '../workloads/group-recovery.js'
  * The group that a node is a member of. `members` are the first voters, which are the same for each of them; a node that the others add
  * later has none. They are names of nodes, and `peers` says where these listen.
  */
-export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'clock' | 'logger'> {
+export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'limitsOf' | 'clock' | 'logger'> {
   /**
    * The public keys or certificates, in PEM, whose signed orders a PBFT group follows. Only those count that all members name.
    * @defaultValue the authorities of `tls`; none without TLS
@@ -70,7 +70,10 @@ const WAITS_FOR_OTHERS =
   'this node has lost the data of its group, and waits for the other members. If all of them have lost theirs, start each with a new name in --cluster, and restore a backup'
 
 /** Joins the group over the node's own transport. The write-ahead log is in `consensus` of the data directory. */
-export async function openNodeGroup({ ownership: ownershipOptions, ...options }: NodeGroupOptions, place: GroupPlace): Promise<NodeGroup> {
+export async function openNodeGroup(
+  { ownership: ownershipOptions, ...options }: NodeGroupOptions & Pick<GroupOptions, 'limitsOf'>,
+  place: GroupPlace,
+): Promise<NodeGroup> {
   // The package is loaded only by nodes that are in a group.
   const { joinGroup, openKv, openWal, ownershipOf } = await import('@dwcp/acp')
   const { dataDirectory, membership: directory, tls, survivors: _, ...environment } = place

@@ -76,12 +76,13 @@ export function prepareProgramParts(
       warningsOf: (workload) => fields.of(workload),
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
       firstRequestOf: async (workload, module) => env?.firstRequestOf(workload, module),
+      hasSecrets: async (workload) => env?.hasSecrets(workload),
       hasOlderPeers: () => hasOlderPeers(),
       sleepNoteOf: (workload) => env?.sleepNoteOf(workload),
       secretsOf: async (workload, known) => (await env?.secretsFor(workload, known)) ?? {},
     },
     open({ changes, closing, counter, group, kinds, network, rules, warnings }, { ownership, table }, { calls, view }) {
-      const secrets = new Secrets({ self, dataDirectory, group, calls, view })
+      const secrets = new Secrets({ self, dataDirectory, group, calls, view, rules })
       const complain = (workload: string, text: string): void => void book.take(workload, { text, timeMs: clock.nowMs(), isFailure: true })
       const onDeclared = (workload: string): void => counter.meters.beginRelease(table.find(workload))
       const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, onDeclared, closing, clock })

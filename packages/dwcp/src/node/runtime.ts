@@ -1,17 +1,18 @@
 import { join } from 'node:path'
 import { Owned, withoutUndefined } from '@dwcp/base'
 import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
-import type {
-  Clock,
-  HostedWorkload,
-  LinkId,
-  Logger,
-  NodeId,
-  OwnershipLedger,
-  Principal,
-  StateCodec,
-  Workload,
-  WorkloadId,
+import {
+  type Clock,
+  DwcpError,
+  type HostedWorkload,
+  type LinkId,
+  type Logger,
+  type NodeId,
+  type OwnershipLedger,
+  type Principal,
+  type StateCodec,
+  type Workload,
+  type WorkloadId,
 } from '@dwcp/interface'
 import {
   type Arrival,
@@ -24,6 +25,7 @@ import {
 } from '@dwcp/migration/host'
 import type { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
+import type { DurableParts } from '../durable/durable-parts.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
 import type { DiskWatch } from '../fleet/disk-watch.js'
@@ -131,6 +133,11 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       void (await Promise.all([codec.forget(workloads), ...kinds.drivers.map((each) => each.forgetBaselines?.(workloads))])),
   }
   const queue = new NodeQueue(id)
+  const requireNoSecrets = async (workload: WorkloadId, sender: NodeId): Promise<void> => {
+    if (sender === id || !context.domains.isUntrusted(sender) || (await hooks.hasSecrets?.(workload)) === false) return
+    const why = `${sender} is not in the trusted domain, and its code would get the secrets that are stored under that name`
+    throw new DwcpError('ERR_CORE_DENIED', `${id} does not take ${workload}: ${why}`)
+  }
   const durable = own(
     new LazyDurable({
       ...common,
@@ -143,6 +150,8 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       probeDisks: () => context.diskWatch.syncNow(),
       transport,
       usesPipe,
+      requireOwner: (owner) => context.rights.requireOwner(owner),
+      requireNoSecrets,
       kinds,
       table,
       queue,
@@ -154,7 +163,6 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   own(context.warnings.add(() => durable.current?.checks.problems() ?? []))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
-  void deleteEndedBaselines(baselines, () => ownership.allKnown(), context)
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
   const phases: Runtime['phases'] = new Broadcast()
@@ -172,7 +180,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       if (grant.keepers === undefined) table.add(asHosted(workload), grant)
     },
     onPhase: (workload, phase) => phases.send({ workload, phase }),
-    admit: (workload, _from, arrival) => admit(context, workload, arrival),
+    admit: (workload, _from, arrival) => admit({ ...context, requireNoSecrets }, workload, arrival),
     advisor,
     usesPipe,
     rateOf,
@@ -181,6 +189,13 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     logger,
     ...withoutUndefined({ limits: options.limits }),
   })
+  const isForbidden = (workload: WorkloadId): boolean =>
+    rules.whyNotOn(workload, id) !== undefined && !table.has(workload) && migrator.phase(workload) === undefined
+  void deleteEndedBaselines(
+    baselines,
+    () => ownership.allKnown().filter((one) => one.ended !== undefined || isForbidden(one.workload)),
+    context,
+  )
   room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
   const parts = {
     ownership,
@@ -220,13 +235,18 @@ export async function requireAllowed(
   if (why !== undefined) throw noRoom(workload, { [node]: why })
 }
 
-async function admit(context: NodeContext, workload: WorkloadId, { isPrefetch, manifest: { kind }, principal }: Arrival): Promise<void> {
+async function admit(
+  context: NodeContext & Pick<DurableParts['peers'], 'requireNoSecrets'>,
+  workload: WorkloadId,
+  { isPrefetch, manifest: { kind }, principal }: Arrival,
+): Promise<void> {
   const { group, kinds, network, rights, room, survivors } = context
   const from = principal.nodeId
   if (kinds.find(kind)?.capabilities.trustedOnly) rights.requireTrustedSender(principal, `workloads of the kind ${kind}`)
   rights.require(principal, 'send')
   await group?.recovered
   await requireAllowed(context, workload, context.options.id)
+  await context.requireNoSecrets(workload, from)
   if (!isPrefetch) room.admit(workload, from, kind)
   if (survivors.outlivesNode(workload)) await survivors.save()
   network.links.use(from, 'state')

@@ -147,6 +147,8 @@ async function openParts(
     self: id,
     restrictions: options.rights,
     hasTrustStore: trust !== undefined,
+    admissionOf: (peer) => domains.admissionOf(peer),
+    isMember: (peer) => group !== undefined && (peer === id || membersOf(group.group).includes(peer)),
     isExcluded: (peer) => reputation.isExcluded(peer),
     isInOtherFleet: (peer) => (network.greetings.fleets.get(peer) ?? name) !== name,
     requireMember: (peer) => group?.requireMember(peer),
@@ -187,8 +189,9 @@ async function openParts(
   // Only the host's clock tells how long this process waits for a core.
   own(watchStarvation(systemClock, (find) => warnings.add(find)))
   const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, clock, logger }
+  const limitsOf = (member: NodeId) => rights.limitsInLogOf(member)
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
-  const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
+  const group = options.group && own(await openNodeGroup({ ...options.group, limitsOf, ...(staysWithRaft && { protocol: 'raft' }) }, place))
   if (group) activity.follow(group.group.changes())
   const formerContacts = chooseFormerContacts(addresses.formerNodes)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
@@ -218,6 +221,7 @@ async function openParts(
       formerFleet,
       limits: withoutUndefined({ maxNodeBytes: options.stateBytes }),
       isV1: () => isV1('stateSync'),
+      sharesWith: (peer) => rights.sharesStateWith(peer),
       isUnreachable: (peer) => reach.isUnreachable(peer),
     }),
   )

@@ -7,7 +7,7 @@ import type { EvidenceSink, MessageTransport, NodeId } from '@dwcp/interface'
 import { membersOf } from '../membership/group-members.js'
 
 export interface NodeStateOptions
-  extends Pick<StateOptions, 'roster' | 'signer' | 'limits' | 'region' | 'isUnreachable' | 'clock' | 'logger'> {
+  extends Pick<StateOptions, 'roster' | 'signer' | 'limits' | 'region' | 'isUnreachable' | 'sharesWith' | 'clock' | 'logger'> {
   readonly dataDirectory: string
   readonly fleet: string
   /** The cluster that this node recovers from, whose values it takes along. */

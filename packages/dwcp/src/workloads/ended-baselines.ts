@@ -4,7 +4,7 @@ import type { Activity } from '../activity.js'
 
 const LOOK_MS = 2000
 
-/** Deletes this node's baselines of each workload that it knows to have ended, since they hold that workload's data. */
+/** Deletes this node's baselines of each workload of `grants`, which has ended or may not be here, since they hold that workload's data. */
 export async function deleteEndedBaselines(
   codec: Pick<PageCodec, 'forget'>,
   grants: () => readonly Grant[],
@@ -13,10 +13,12 @@ export async function deleteEndedBaselines(
   let done = new Map<string, number>()
   const pause = activity.pauses(LOOK_MS, closing)
   for (await pause(true); !closing.aborted; await pause(false)) {
-    const ended = grants().filter((grant) => grant.ended !== undefined)
+    const ended = grants()
     const due = ended.flatMap(({ epoch, workload }) => (done.get(workload) === epoch ? [] : [workload]))
-    if (due.length === 0) continue
     done = new Map(ended.map(({ epoch, workload }) => [workload, epoch]))
-    codec.forget(due).catch((error: unknown) => logger.warn({ error }, 'the baselines of ended workloads could not be deleted'))
+    if (due.length === 0) continue
+    codec
+      .forget(due)
+      .catch((error: unknown) => logger.warn({ error }, 'the baselines of ended or forbidden workloads could not be deleted'))
   }
 }

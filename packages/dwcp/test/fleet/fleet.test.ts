@@ -268,7 +268,7 @@ test('over TLS, nodes that never met find each other, and only those of the trus
   expect(guest.fleet.name).toBe('lab')
   await a.run(module, { id: 'store', on: 'guest' })
   await a.fleet.migrate('store', 'op')
-  await eventually(() => expect(places(guest)).toEqual(['store on op']))
+  await eventually(() => expect(places(a)).toEqual(['store on op']))
   await expect(guest.run(module, { on: 'a' })).rejects.toMatchObject(code('ERR_CORE_DENIED'))
   await expect(guest.fleet.migrate('store', 'guest')).rejects.toMatchObject(code('ERR_CORE_DENIED'))
   expect(a.workloads()).toEqual([])

@@ -4,6 +4,8 @@ import type { WasmDriverOptions } from '@dwcp/migration'
 /** What a node adds to the drivers of programs, to give them their env and take their logs. */
 export interface ProgramHooks extends WasmDriverOptions {
   readonly warningsOf?: (workload: WorkloadId) => readonly string[] | undefined
+  /** Whether a workload of this name would get a stored secret here. Undefined while the node starts. */
+  readonly hasSecrets?: (workload: WorkloadId) => Promise<boolean | undefined>
 }
 
 interface WithPrograms {

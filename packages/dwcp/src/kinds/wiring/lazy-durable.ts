@@ -8,8 +8,9 @@ import type { KindOptions } from '../kinds.js'
 import type { DurablePrograms } from '../programs/durable/durable-programs.js'
 
 /** What is known only once the node has joined its fleet. */
-type FleetParts = Pick<DurableParts, 'candidates'> & DurableParts['peers']
-type LazyParts = Omit<DurableParts, 'candidates' | 'disks' | 'peers'> & { readonly options: KindOptions }
+type FleetParts = Pick<DurableParts, 'candidates'> & Omit<DurableParts['peers'], keyof OwnerChecks>
+type OwnerChecks = Pick<DurableParts['peers'], 'requireNoSecrets' | 'requireOwner'>
+type LazyParts = Omit<DurableParts, 'candidates' | 'disks' | 'peers'> & OwnerChecks & { readonly options: KindOptions }
 
 /** Loads the code and opens the store of durable workloads when a node first needs them. */
 export class LazyDurable implements AsyncDisposable {
@@ -83,6 +84,8 @@ export class LazyDurable implements AsyncDisposable {
         isGone: (node) => this.#fleet?.isGone(node) ?? true,
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
+        requireOwner: this.#parts.requireOwner,
+        requireNoSecrets: this.#parts.requireNoSecrets,
         isAsleep: (workload) => this.#fleet?.isAsleep(workload) ?? false,
         verifyOn: async (...question) => this.#fleet?.verifyOn(...question) ?? [],
         authorize: (from) => {

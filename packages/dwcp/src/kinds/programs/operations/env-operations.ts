@@ -43,7 +43,18 @@ const GIVE_ENV: Operation = operation({
     secrets: v.optional(v.record(v.string(), v.object({ setMs: Count, value: v.nullable(v.string()) }))),
   }),
   result: RunningEnvSchema,
-  forwarding: { feature: 'env', request: async (args) => ({ kind: 'env', ...withoutUndefined(args), workload: args.workload }) },
+  forwarding: {
+    feature: 'env',
+    async request(args, { context }, owner) {
+      if (Object.values(args.secrets ?? {}).some(({ value }) => value !== null) && !context.rights.mayGetSecrets(owner)) {
+        const why = `${owner} runs it, and is not in the trusted domain: admit that with --role secrets`
+        throw new DwcpError('ERR_CORE_DENIED', `the secrets are stored, but ${args.workload} has not got them. ${why}`, {
+          details: { right: 'secrets' },
+        })
+      }
+      return { kind: 'env', ...withoutUndefined(args), workload: args.workload }
+    },
+  },
   async handle({ workload, ...change }, context) {
     const { context: node, principal, programs, runtime, signal } = context
     checkEnv('settings', change.settings ?? {}, true)
@@ -247,6 +258,7 @@ async function changeSecrets(
   if (rules.countedBy(workload) && !rules.workloadsOf(workload))
     notes.push(`the workloads of the spec ${workload} share the secrets of this name`)
   const answers = await tryAll(workload, { secrets: stored.secrets }, context)
+  for (const one of answers) if ('error' in one && isDwcpError(one.error) && one.error.details['right'] === 'secrets') throw one.error
   // In a group the owner also hears of the change from the store.
   for (const one of answers) if (group === undefined && 'error' in one && isDwcpError(one.error, 'ERR_CORE_NO_ANSWER')) throw one.error
   const report = reportOf(answers, await inStore(context, (signal) => secrets.shelf.read(workload, signal)))

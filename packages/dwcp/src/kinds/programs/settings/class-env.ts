@@ -1,7 +1,16 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { Kv } from '@dwcp/acp'
-import { disposable, KeyedSerialQueue, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import {
+  disposable,
+  KeyedSerialQueue,
+  LinkedAbort,
+  messageOf,
+  SerialQueue,
+  sleepUntilAborted,
+  unlessAborted,
+  withoutUndefined,
+} from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { decodeResult, type EnvChange, type EnvSecret, type EnvState, encodeEnv } from '@dwcp/program/wire'
 import * as v from 'valibot'
@@ -14,7 +23,7 @@ import { programOfShard } from '../../../workloads/shard-count.js'
 import { notNowError, requireNotStopped } from '../../../workloads/stopped.js'
 import type { WorkloadTable } from '../../../workloads/workload-table.js'
 import { envOfModule, hasNoEnv, type Settings } from './module-settings.js'
-import { keyIdsIn, SECRETS_PREFIX, storedSecrets } from './secret-shelf.js'
+import { SECRETS_PREFIX, storedSecrets } from './secret-shelf.js'
 import type { PlainSecrets, Secrets } from './secrets.js'
 
 interface ClassEnvParts {
@@ -151,6 +160,16 @@ export class ClassEnv {
     const { secrets, failure } = await this.#newSecrets(workload, { declared: undefined, known }, ending.signal)
     if (failure !== undefined) throw failure
     return secrets
+  }
+
+  /** Whether a workload of this name would get a stored secret here. */
+  async hasSecrets(workload: WorkloadId): Promise<boolean> {
+    const { clock, closing, secrets } = this.#parts
+    const late = (): DwcpError => new DwcpError('ERR_CORE_NO_ANSWER', `the secrets of ${workload} cannot be read without a majority`)
+    using ending = new LinkedAbort(closing).abortAfter(clock, TIMEOUT_MS, late)
+    const owners = ownersOf(workload, await this.#declaredNow(workload, undefined, ending.signal))
+    const stored = await Promise.all(owners.map((owner) => secrets.shelf.read(owner, ending.signal)))
+    return stored.flatMap((each) => Object.values(each)).some(({ sealed }) => sealed !== undefined)
   }
 
   /** Gives the machine of an image the stored secrets that it lacks. Its disk is read only if there are any. */
@@ -298,21 +317,34 @@ export class ClassEnv {
     if (attended.module === module) attended.given = wanted
   }
 
-  /** Hears of secrets that were set while their class could not be reached, and keeps a copy of each key on this member. */
+  /** Hears of secrets that were set while their class could not be reached, and keeps this member's copies of their keys. */
   async #followStore(store: Promise<Kv>): Promise<void> {
-    const { closing: signal, secrets } = this.#parts
-    const wanted = new Set<string>()
+    const { closing: signal, rules, secrets } = this.#parts
+    let isQueued = false
+    const keyTurns = new SerialQueue()
+    const reviewKeys = (): void => {
+      if (isQueued) return
+      isQueued = true
+      const review = (): Promise<void> => {
+        isQueued = false
+        return this.#persist(undefined, signal, async () => isQueued || secrets.reviewKeys(signal))
+      }
+      void keyTurns.run(review)
+    }
+    void this.#persist(undefined, signal, async () => {
+      let wasReserved = false
+      for await (const _ of rules.changes(signal)) {
+        if (wasReserved || secrets.isReserved()) reviewKeys()
+        wasReserved = secrets.isReserved()
+      }
+    })
     const take = async (entries: readonly { readonly key: string; readonly value?: Uint8Array | undefined }[]): Promise<void> => {
       const changed = new Set(entries.map(({ key }) => key.slice(SECRETS_PREFIX.length)))
       for (const owner of changed) this.machinesBehind.send(owner)
       for (const [id, attended] of this.#classes)
         if (ownersOf(id, attended.declared).some((owner) => changed.has(owner)) && envOfModule(attended.module)?.isImported)
           void this.#catchUp(attended)
-      for (const id of entries.flatMap(keyIdsIn)) {
-        if (wanted.has(id)) continue
-        wanted.add(id)
-        void this.#persist(undefined, signal, async () => (await secrets.fetchKey(id, signal)) ?? Promise.reject(new Error('no key')))
-      }
+      if (entries.length > 0) reviewKeys()
     }
     await this.#persist(undefined, signal, async () => {
       const kv = await asAdministrator(store, signal)

@@ -5,6 +5,8 @@ import { isSystemError, makeDirectory, readFileLimited, replaceFile, SerialQueue
 const KEY_BYTES = 32
 const LIMIT = { maxBytes: 1 << 20 }
 
+export const newKey = (): string => randomBytes(KEY_BYTES).toString('base64')
+
 /** A key is named by its hash, so one that a peer has sent can be checked. */
 export const idOfKey = (key: string): string => createHash('sha256').update(`dwcp secret key\0${key}`).digest('hex').slice(0, 32)
 
@@ -28,23 +30,27 @@ export class SecretKeys {
     return (await this.all()).find((key) => idOfKey(key) === id)
   }
 
-  /** The key for new secrets. The first call makes one. */
+  /** The key for new secrets on a node without a group. The first call makes one. */
   async current(): Promise<string> {
-    const made = randomBytes(KEY_BYTES).toString('base64')
-    const [first = made] = await this.#change((keys) => (keys.length > 0 ? [] : [made]))
+    const made = newKey()
+    const [first = made] = await this.#change((keys) => (keys.length > 0 ? keys : [made]))
     return first
   }
 
   /** Resolves when the keys are on the disk. */
   async add(keys: readonly string[]): Promise<void> {
-    await this.#change(() => keys.filter(isKey))
+    await this.#change((former) => [...former, ...keys.filter(isKey)])
   }
 
-  #change(added: (keys: readonly string[]) => readonly string[]): Promise<readonly string[]> {
+  async remove(key: string): Promise<void> {
+    await this.#change((former) => former.filter((one) => one !== key))
+  }
+
+  #change(changed: (keys: readonly string[]) => readonly string[]): Promise<readonly string[]> {
     return this.#turns.run(async () => {
       const former = await this.all()
-      const keys = [...new Set([...former, ...added(former)])]
-      if (keys.length > former.length) await writePrivate(this.#file, `${keys.join('\n')}\n`)
+      const keys = [...new Set(changed(former))]
+      if (keys.length !== former.length) await writePrivate(this.#file, `${keys.join('\n')}\n`)
       return keys
     })
   }

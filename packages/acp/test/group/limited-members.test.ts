@@ -1,7 +1,6 @@
 import { createMemoryNetwork, eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import { whyBeyondLimits } from '../../src/group/limited-members.ts'
-import { type MemberLimits, openKv } from '../../src/index.ts'
+import { type MemberLimits, openKv, whyBeyondLimits } from '../../src/index.ts'
 import { KV_DEFAULTS } from '../../src/kv/access.ts'
 import type { Command, Operation } from '../../src/kv/command.ts'
 import { encodeCommand } from '../../src/kv/command-codec.ts'
@@ -20,7 +19,8 @@ async function groupWith(limited: 'primary' | 'backup', strictCount: number) {
   const roles = { limited: '', strict: [] as string[] }
   for (const name of FOUR)
     await group.join(name, undefined, {
-      limitsOf: (member) => (member === roles.limited && roles.strict.includes(name) ? LIMITS : undefined),
+      checkOf: (member) =>
+        member === roles.limited && roles.strict.includes(name) ? (proposal) => whyBeyondLimits(member, LIMITS, proposal) : undefined,
     })
   const stores = await Promise.all(FOUR.map((name) => openKv(group.member(name).group)))
   const primary = (await group.leader()).group.id

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv } from '@dwcp/acp'
+import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv, MemberLimits } from '@dwcp/acp'
 import { credentialsOf, unlessAborted, untilAnswered } from '@dwcp/base'
 import {
   type Clock,
@@ -23,7 +23,7 @@ import { endLostWorkloads } from '../workloads/group-recovery.js'
  * The group that a node is a member of. `members` are the first voters, which are the same for each of them; a node that the others add
  * later has none. They are names of nodes, and `peers` says where these listen.
  */
-export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'limitsOf' | 'clock' | 'logger'> {
+export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'clock' | 'logger'> {
   /**
    * The public keys or certificates, in PEM, whose signed orders a PBFT group follows. Only those count that all members name.
    * @defaultValue the authorities of `tls`; none without TLS
@@ -71,11 +71,15 @@ const WAITS_FOR_OTHERS =
 
 /** Joins the group over the node's own transport. The write-ahead log is in `consensus` of the data directory. */
 export async function openNodeGroup(
-  { ownership: ownershipOptions, ...options }: NodeGroupOptions & Pick<GroupOptions, 'limitsOf'>,
+  {
+    ownership: ownershipOptions,
+    limitsOf,
+    ...options
+  }: NodeGroupOptions & { readonly limitsOf: (member: NodeId) => MemberLimits | undefined },
   place: GroupPlace,
 ): Promise<NodeGroup> {
   // The package is loaded only by nodes that are in a group.
-  const { joinGroup, openKv, openWal, ownershipOf } = await import('@dwcp/acp')
+  const { joinGroup, openKv, openWal, ownershipOf, whyBeyondLimits } = await import('@dwcp/acp')
   const { dataDirectory, membership: directory, tls, survivors: _, ...environment } = place
   const { logger } = place
   const cluster = clusterOf(options)
@@ -92,6 +96,10 @@ export async function openNodeGroup(
       hasGrown: waitsForOthers,
       ...(options.members.length === 0 ? waiting : options),
       operators: options.operators ?? authoritiesOf(tls),
+      checkOf(member) {
+        const limits = limitsOf(member)
+        return limits && ((proposal) => whyBeyondLimits(member, limits, proposal))
+      },
       ...environment,
       storage,
     })

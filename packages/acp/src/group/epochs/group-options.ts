@@ -3,7 +3,7 @@ import { checkArray, checkFunction, checkNumber, checkObject, checkPositive, che
 import { type Clock, type Logger, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import type { RaftOptions } from '../../raft/options.js'
 import type { Wal } from '../../wal/wal.js'
-import type { LimitsOf } from '../limited-members.js'
+import type { CheckOf } from '../command-check.js'
 import { operatorKeyOf } from '../pbft/cryptography.js'
 
 /** Which group to join, and where this member stores its data. */
@@ -31,8 +31,8 @@ export interface GroupOptions extends Partial<RaftOptions> {
   readonly operators?: readonly string[]
   /** The most commands that a member of a PBFT group signs together. @defaultValue 256 */
   readonly commandsPerSignature?: number
-  /** Under PBFT, this member does not vote for a command beyond the limits of its author. @defaultValue no member has limits */
-  readonly limitsOf?: LimitsOf
+  /** Under PBFT, this member does not vote for a command that fails the check of its author. @defaultValue none is checked */
+  readonly checkOf?: CheckOf
   readonly transport: MessageTransport
   /** The write-ahead log, shared by all groups of this process. `'memory'` loses the group when a majority stops at once. */
   readonly storage: Wal | 'memory'
@@ -110,7 +110,7 @@ export function checkGroupOptions(options: GroupOptions): void {
   checkNames('operators', operators)
   checkObject('transport', options.transport, 'send', 'receive', 'peers')
   if (storage !== 'memory') checkObject('storage', storage, 'log', 'logs')
-  if (options.limitsOf !== undefined) checkFunction('limitsOf', options.limitsOf)
+  if (options.checkOf !== undefined) checkFunction('checkOf', options.checkOf)
   if (clock !== undefined) checkObject('clock', clock, 'monotonicMs', 'after')
   if (logger !== undefined) checkObject('logger', logger, 'warn')
   checkNumber('commandsPerSignature', commandsPerSignature, { min: 1, max: Infinity })

@@ -10,9 +10,9 @@ import { RAFT_DEFAULTS } from '../../raft/options.js'
 import { isVoter } from '../../raft/quorum.js'
 import { Raft } from '../../raft/raft.js'
 import type { Wal, WalLog } from '../../wal/wal.js'
+import { passesCheck } from '../command-check.js'
 import { EpochDriver } from '../epoch-driver.js'
 import type { EpochEnd, EpochEnvironment } from '../epoch-environment.js'
-import { isWithinLimits } from '../limited-members.js'
 import { isFull } from '../ordered-writes.js'
 import { cryptography } from '../pbft/cryptography.js'
 import type { Introductions } from '../pbft/introductions.js'
@@ -156,7 +156,7 @@ export class EpochOpener {
       ...settings,
       batchBytes,
       messageBytes: transport.maxMessageBytes,
-      admits: (request) => settings.limitsOf === undefined || isWithinLimits(request, settings.limitsOf),
+      admits: (request) => passesCheck(request, settings.checkOf),
     })
     const environment = {
       ...this.#environment(number, log),

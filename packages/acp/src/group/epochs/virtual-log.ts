@@ -15,7 +15,6 @@ import { isDwcpError, type LogPartition, type NodeId, type Principal, type State
 import { wireReader } from '../../wire/wire-reader.js'
 import type { EpochDriver } from '../epoch-driver.js'
 import type { Group, GroupStatus, MemberChanges, ReconfigureOptions } from '../group.js'
-import { whyBeyondLimits } from '../limited-members.js'
 import { isFull } from '../ordered-writes.js'
 import type { Introductions, Invitation } from '../pbft/introductions.js'
 import type { MemberRecord } from '../pbft/member-record.js'
@@ -266,8 +265,7 @@ export class VirtualLog implements Group {
 
   /** The others would never order a command beyond this member's limits, and all its later ones would wait behind that. */
   #permitted(partition: string, command: Uint8Array): Uint8Array {
-    const limits = this.#environment.limitsOf?.(this.id)
-    const why = limits && whyBeyondLimits(this.id, limits, { partition, command })
+    const why = this.#environment.checkOf?.(this.id)?.({ partition, command })
     if (why === undefined) return command
     throw groupError('ERR_ACP_UNTRUSTED', `${this.id} is not in the trusted domain, so it may not ${why}: use a member that is`, {
       details: { isBeyondLimits: true },

@@ -1,13 +1,8 @@
-// What a member that may lie can have the log do. Members refuse to order any other command, and apply all that is ordered. So they agree
-// with members that have another opinion, or older software.
 import type { NodeId } from '@dwcp/interface'
-import type { Command } from '../kv/command.js'
-import { decodeCommand as decodeKvCommand } from '../kv/command-codec.js'
-import { covers, overlap, type Span, spanOf } from '../kv/selection.js'
-import { decodeCommand as decodeOwnershipCommand, WANTS_DURABLE } from '../ownership/ownership-command.js'
-import type { Request } from '../pbft/data/message.js'
-import { decodeItems } from '../wire/pbft-codec.js'
-import { decodeProposal } from './state/proposal.js'
+import type { Command } from './kv/command.js'
+import { decodeCommand as decodeKvCommand } from './kv/command-codec.js'
+import { covers, overlap, type Span, spanOf } from './kv/selection.js'
+import { decodeCommand as decodeOwnershipCommand, WANTS_DURABLE } from './ownership/ownership-command.js'
 
 /** The limits of a member, for the store and the ownership under their default names. It changes ownership only in its own name. */
 export interface MemberLimits {
@@ -17,20 +12,6 @@ export interface MemberLimits {
   readonly closedPrefixes: readonly string[]
   /** The prefixes under which it may write all the same, and with any role. */
   readonly openPrefixes: readonly string[]
-}
-
-/** Gives the limits of a member, or undefined if it has none. */
-export type LimitsOf = (member: NodeId) => MemberLimits | undefined
-
-/** Whether a request has only commands that its author may give. */
-export function isWithinLimits({ body, statement: { signer } }: Request, limitsOf: LimitsOf): boolean {
-  const limits = limitsOf(signer)
-  if (limits === undefined) return true
-  try {
-    return decodeItems(body).every((item) => item.kind !== 'command' || !whyBeyondLimits(signer, limits, decodeProposal(item.proposal)))
-  } catch {
-    return false
-  }
 }
 
 /** Says what a command does that its author may not do. */

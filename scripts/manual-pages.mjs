@@ -16,10 +16,9 @@ const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\
 export const UPGRADE_STEPS = [
   {
     page: 'docs/guides/recovery.md',
-    from: '--identity identity --passphrase-file passphrase --yes',
-    to: '--identity identity --passphrase-file passphrase --rights restore --yes',
+    from: '--passphrase-file passphrase --yes',
+    to: '--passphrase-file passphrase --rights restore --yes',
   },
-
   {
     page: 'docs/guides/monitoring.md',
     from: `<!-- sh on=east,west,north\nnode -e "fetch('http://$(cat /etc/manual-address):7480/metrics')`,

@@ -19,6 +19,7 @@ export const UPGRADE_STEPS = [
     from: '--passphrase-file passphrase --yes',
     to: '--passphrase-file passphrase --rights restore --yes',
   },
+  { page: 'docs/guides/recovery.md', from: 'invite --node-id app', to: 'invite --node-id app --role request' },
   {
     page: 'docs/guides/monitoring.md',
     from: `<!-- sh on=east,west,north\nnode -e "fetch('http://$(cat /etc/manual-address):7480/metrics')`,

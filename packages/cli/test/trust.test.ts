@@ -108,3 +108,19 @@ test('errors name what is missing', async () => {
   expect((await run('identity', 'install', join(home, 'empty'))).stderr).toContain('ERR_SECURITY_CERTIFICATE')
   expect((await run('identity', 'request', '--token', 'nonsense')).stderr).toContain('ERR_SECURITY_TOKEN')
 })
+
+test.each([
+  [[], ['request']],
+  [['--node-id', 'b'], []],
+  [['--domain', 'untrusted'], []],
+  [['--role', 'send'], ['send']],
+])('a token with the options %j gives the roles %j', async (flags, roles) => {
+  const folder = await mkdtemp(join(home, 'roles-'))
+  const at = (name: string) => ['--identity', join(folder, name)] as const
+  await run('trust', 'init', '--cluster', 'lab', '--node-id', 'op', ...at('op'))
+  const { token } = lastObject(await run('trust', 'invite', ...flags, ...at('op'), '--json'))
+  await run('identity', 'request', '--node-id', 'b', '--token', String(token), ...at('b'), '-o', join(folder, 'b.join'))
+  await run('trust', 'add', join(folder, 'b.join'), ...at('op'))
+  const { members } = lastObject(await run('trust', 'list', ...at('op'), '--json'))
+  expect(members).toContainEqual(expect.objectContaining({ nodeId: 'b', domain: 'untrusted', roles }))
+})

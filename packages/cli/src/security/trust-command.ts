@@ -33,7 +33,9 @@ export function addTrustCommand(program: Command): void {
     .option('--group', 'let "dwcp node" with this identity begin a group')
     .action(init)
   withRights(withCommon(trust.command('invite')))
-    .description('Prints a token that admits one node. The first node that uses it in time is admitted.')
+    .description(
+      'Prints a token that admits the first node or client that uses it in time. Without --node-id, --group, --domain and --role it is for a client, and has the role request.',
+    )
     .option('--node-id <name>', 'the only name that may use the token')
     .option('--group', 'also add the node to the group, as a voter, once it runs; it is then of the trusted domain')
     .parsed('--lifetime <duration>', 'how long the token is valid, 1s to 24h (default: 10min)', durationIn('1s', '24h'))
@@ -92,7 +94,10 @@ async function init(
 }
 
 async function invite(flags: RightsFlags & { readonly nodeId?: string; readonly group?: boolean }, { output }: Command): Promise<void> {
-  const { nodeId, role: roles, domain, group, lifetime: lifetimeMs } = flags
+  const { nodeId, role, domain, group, lifetime: lifetimeMs } = flags
+  // Sending requests is all that a client does, so its token would be of no use without that role.
+  const isForClient = role.length === 0 && nodeId === undefined && domain === undefined && group !== true
+  const roles = isForClient ? ['request'] : role
   const { hasAuthority, openTrustStore } = await import('@dwcp/core')
   const directory = identityDirectory(flags)
   using trust = await openTrustStore(directory)
@@ -105,9 +110,12 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string; readonly 
     .invite({ roles, ...withoutUndefined({ nodeId, domain, group, lifetimeMs }) })
     .catch(asUsageError)
   output.line(token)
+  const until = new Date(expiresAtMs).toISOString()
   if (!output.json)
     printNotice(
-      `for one node, until ${new Date(expiresAtMs).toISOString()}: on the new host, dwcp service --token TOKEN --join HOST:PORT, or without a service dwcp trust join TOKEN HOST:PORT`,
+      isForClient
+        ? `for one client, which may call every workload, until ${until}: on its host, dwcp trust join TOKEN HOST:PORT. For a node without that right, give --node-id`
+        : `for one node, until ${until}: on the new host, dwcp service --token TOKEN --join HOST:PORT, or without a service dwcp trust join TOKEN HOST:PORT`,
     )
   output.record({ token, expiresAtMs })
 }

@@ -70,7 +70,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...fleet.disks
       .newest()
       .filter((one) => inScope(one.node))
-      .flatMap((one) => loneDisksProblems(one, node.ownership.known(one.id))),
+      .flatMap((one) => loneDisksProblems(one, context.group && node.ownership.known(one.id))),
     ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node) && !isRepeated(one))),
   ]
   return { ...withoutUndefined({ group }), down: [...lost, ...down], problems }

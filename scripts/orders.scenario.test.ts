@@ -61,7 +61,7 @@ test('each operation refuses each of its arguments in another spelling, and a dr
       await expect(node.operations.call(name, { [known.toUpperCase()]: 1 }), name).rejects.toThrow(`did you mean "${known}"?`)
     if (right !== 'view' && !namesIn(args).includes('dryRun'))
       await expect(node.operations.call(name, { dryRun: true }), name).rejects.toThrow('would have been carried out')
-    await expect(node.operations.call(name, { zzz: 1 }, { isStrict: true }), name).rejects.toThrow('has no argument "zzz"')
+    await expect(node.operations.call(name, { zzz: 1 }), name).rejects.toThrow('has no argument "zzz"')
   }
   const nested = node.operations.call('spec.wait', { specs: [{ kind: 'workload', nmae: 'cart' }] })
   await expect(nested).rejects.toThrow('did you mean "specs.0.name"?')
@@ -87,8 +87,7 @@ test('what is meant as a dry run or as a value is never taken for a deletion', L
     expect(await (await post(route, args)).json(), route).toMatchObject({ error: { message: expect.stringContaining(message) } })
   const harmless: readonly (readonly [string, object])[] = [
     ['state.write?_=1&key=k&dryRun=false', { ...entry, value: 1 }],
-    ['state.write', { ...entry, value: 1, data: 2, preview: false, options: { dryRun: false } }],
-    ['end?dryRun=true', { ...cart, dryRun: true, preview: true }],
+    ['end?dryRun=true', { ...cart, dryRun: true }],
   ]
   for (const [route, args] of harmless) expect((await post(route, args)).status, route).toBe(200)
   expect(node.workloads()).toMatchObject([{ id: 'cart', state: 'running' }])
@@ -100,20 +99,12 @@ test('only what is decoded without a loss passes as base64', LONG, async () => {
     expect((await post('kv.put', { key: 'k', value })).status, value).toBe(200)
 })
 
-test('any other unknown argument gets a warning over HTTP, in the client and in an application', LONG, async () => {
-  const warning = '"kv.put" has no argument "comment", and has ignored it'
+test('any other unknown argument is refused over HTTP, in the client and in an application', LONG, async () => {
+  const message = '"kv.put" has no argument "comment"'
   const args = { key: 'k', comment: 'x' }
-  const response = await post('kv.put', args)
-  expect([JSON.parse(response.headers.get('dwcp-warnings') ?? ''), await response.json()]).toMatchObject([
-    [warning],
-    { warnings: [warning] },
-  ])
-  const warnings: string[] = []
-  const onWarning = (one: string): number => warnings.push(one)
-  await createApiClient(api.url, { token }).call('kv.put', args, { onWarning })
-  await node.operations.call('kv.put', args, { onWarning })
-  expect(warnings).toEqual([warning, warning])
-  expect((await post('strict/kv.put', args)).status).toBe(400)
+  for (const route of ['kv.put', 'strict/kv.put']) expect((await post(route, args)).status).toBe(400)
+  await expect(createApiClient(api.url, { token }).call('kv.put', args)).rejects.toThrow(message)
+  await expect(node.operations.call('kv.put', args)).rejects.toThrow(message)
   expect((await post('spec.delete', { name: 'none' })).status).toBe(404)
 })
 

@@ -10,7 +10,7 @@ import {
   SharedAbort,
   sleepUntilAborted,
   unlessAborted,
-  warnOfUnknown,
+  refuseUnknown,
   writeAddress,
 } from '@dwcp/base'
 import { bytesIn, type Control, type PoolSite } from '@dwcp/control'
@@ -60,7 +60,7 @@ export function startCloud(node: DwcpNode, control: Control, options: CloudOptio
   checkObject('node', node, 'run')
   checkObject('control', control, 'state')
   checkObject('options', options)
-  warnOfUnknown('startCloud', options, ['renting clock tickClock logger'], options.logger)
+  refuseUnknown('startCloud', options, ['renting clock tickClock logger'])
   const { clock = systemClock, renting, tickClock = clock } = options
   checkObject('clock', clock, 'nowMs', 'after')
   if (renting !== undefined) {

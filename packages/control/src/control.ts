@@ -8,7 +8,7 @@ import {
   completeLogger,
   disposable,
   messageOf,
-  warnOfUnknown,
+  refuseUnknown,
 } from '@dwcp/base'
 import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
@@ -280,7 +280,7 @@ export function startControl(node: DwcpNode, options: ControlOptions = {}): Cont
   checkObject('node', node, 'run')
   checkObject('options', options)
   checkObject('the group of the node', node.group)
-  warnOfUnknown('startControl', options, ['kv recordsKept clock tickClock logger'], options.logger)
+  refuseUnknown('startControl', options, ['kv recordsKept clock tickClock logger'])
   if (options.kv !== undefined) checkObject('kv', options.kv, 'txn')
   if (options.clock !== undefined) checkObject('clock', options.clock, 'nowMs', 'monotonicMs', 'after')
   if (options.recordsKept !== undefined) checkInteger('recordsKept', options.recordsKept, { min: 200 })

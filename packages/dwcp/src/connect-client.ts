@@ -9,7 +9,7 @@ import {
   checkString,
   completeLogger,
   credentialsOf,
-  warnOfUnknown,
+  refuseUnknown,
   withoutUndefined,
 } from '@dwcp/base'
 import {
@@ -110,11 +110,10 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
   checkOptions(options)
   const { clock = systemClock, maxOpenRequests, postQuantum, resendMs, tls } = options
   const logger = completeLogger(options.logger)
-  warnOfUnknown(
+  refuseUnknown(
     'connectClient',
     options,
     ['nodes id tls trust plaintext postQuantum clock logger resendMs maxOpenRequests clusters'],
-    logger,
   )
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
   const byDefault = await defaultSecurity(id, options)

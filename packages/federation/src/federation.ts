@@ -1,4 +1,4 @@
-import { checkObject, checkString, completeLogger, Owned, SharedAbort, unlessAborted, warnOfUnknown, writeAddress } from '@dwcp/base'
+import { checkObject, checkString, completeLogger, Owned, SharedAbort, unlessAborted, refuseUnknown, writeAddress } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
 import type { DwcpNode } from '@dwcp/core'
 import { openIdentity, openTrustStore } from '@dwcp/core/security'
@@ -48,7 +48,7 @@ export async function startFederation(node: DwcpNode, control: Control, options:
   checkObject('control', control, 'peers')
   checkObject('options', options)
   checkString('directory', options.directory)
-  warnOfUnknown('startFederation', options, ['directory listen postQuantum clock tickClock logger'], options.logger)
+  refuseUnknown('startFederation', options, ['directory listen postQuantum clock tickClock logger'])
   if (options.listen !== undefined) checkObject('listen', options.listen)
   const closing = new SharedAbort()
   const owned = new Owned()

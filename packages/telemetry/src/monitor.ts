@@ -1,4 +1,4 @@
-import { checkInteger, checkObject, isRecord, warnOfUnknown } from '@dwcp/base'
+import { checkInteger, checkObject, isRecord, refuseUnknown } from '@dwcp/base'
 import type { DwcpNode, Health } from '@dwcp/core'
 import { EXPOSITION_TYPE, expose } from './exposition.js'
 import { type ControlFigures, Tally } from './sample.js'
@@ -34,7 +34,7 @@ export interface MonitorOptions {
 export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monitor {
   checkObject('node', node, 'flags', 'workloads')
   checkObject('options', options)
-  warnOfUnknown('openMonitor', options, ['control maxWorkloads'])
+  refuseUnknown('openMonitor', options, ['control maxWorkloads'])
   const { maxWorkloads = WORKLOADS_LISTED } = options
   checkInteger('maxWorkloads', maxWorkloads, { min: 0 })
   const tally = new Tally(node.id)

@@ -18,8 +18,6 @@ export interface ControlContext {
   readonly send: (event: object) => Promise<void>
   /** Whether the caller has put `strict/` before the name, so that an unknown argument is refused. */
   readonly isStrict: boolean
-  /** Adds a warning to the answer. */
-  readonly onWarning: (warning: string) => void
 }
 
 export type ControlHandler = (args: ControlArguments, context: ControlContext) => Promise<unknown>
@@ -79,10 +77,8 @@ export async function serveControl(
     }
     const run = async (): Promise<void> => {
       try {
-        const warnings: string[] = []
-        const onWarning = (warning: string): void => void warnings.push(warning)
-        const result = await handler(args, { signal: controller.signal, emit, send: sendEvent, isStrict: name !== op, onWarning })
-        send({ id, result: result ?? null, ...(warnings.length > 0 && { warnings }) })
+        const result = await handler(args, { signal: controller.signal, emit, send: sendEvent, isStrict: name !== op })
+        send({ id, result: result ?? null })
       } catch (error) {
         send({ id, error: operationErrorRecord(error) })
       } finally {

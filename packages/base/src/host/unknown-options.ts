@@ -1,4 +1,4 @@
-// What was released must go on accepting an option that it does not know. So it warns, where the application sees it.
+// An option that nothing reads would pass for one that holds, as a misspelt `durable` would.
 import { type Logger, silentLogger } from '@dwcp/interface'
 import { similarWord } from '../nearest-word.js'
 
@@ -13,22 +13,21 @@ const warned = new Set<string>()
 const wordsOfLine = new Map<string, readonly string[]>()
 
 /**
- * Warns of each key of `options` that is not known and has a value.
+ * Throws a `TypeError` for a key of `options` that is not known and has a value.
  *
  * @param what - Names the function, or the option that `options` is.
  * @param known - The keys, with blanks between them.
  */
-export function warnOfUnknown<Options extends object, const Lines extends string>(
+export function refuseUnknown<Options extends object, const Lines extends string>(
   what: string,
   options: Options | null | undefined,
   known: Naming<Options, Lines>,
-  logger?: Logger,
 ): void {
   if (typeof options !== 'object' || options === null) return
   for (const [key, value] of Object.entries(options)) {
     if (value === undefined || known.some((line) => wordsOf(line).includes(key))) continue
     const meant = similarWord(key, known.flatMap(wordsOf))
-    warnApplication(logger, {}, `${what} has no option ${JSON.stringify(key.slice(0, 64))}${meant ? `: did you mean "${meant}"?` : ''}`)
+    throw new TypeError(`${what} has no option ${JSON.stringify(key.slice(0, 64))}: ${meant ? `did you mean "${meant}"?` : 'leave it out'}`)
   }
 }
 

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { checkInteger, checkNumber, checkObject, checkSignal, checkString, TIMER_MS_MAX, warnOfUnknown, wrongType } from '@dwcp/base'
+import { checkInteger, checkNumber, checkObject, checkSignal, checkString, TIMER_MS_MAX, refuseUnknown, wrongType } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneOwner, MAX_NAME_LENGTH } from '../workloads/batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from '../workloads/batch-stream.js'
@@ -198,7 +198,7 @@ function checkRequest(workload: WorkloadId, payload: Uint8Array, options: Worklo
   checkObject('options', options)
   const { signal, timeoutMs, tenant, traceparent, caller } = options
   // The options of a call to a class and of a feed come through here too.
-  warnOfUnknown('a request', options, ['signal timeoutMs tenant traceparent caller isExpected outlasts', 'encoding from'])
+  refuseUnknown('a request', options, ['signal timeoutMs tenant traceparent caller isExpected outlasts', 'encoding from'])
   checkSignal(signal)
   if (timeoutMs !== undefined) checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity })
   if (tenant !== undefined) checkName('tenant', tenant)

@@ -1,6 +1,5 @@
-// Warns of the options that the kinds of workloads would ignore.
-import { warnApplication, warnOfUnknown } from '@dwcp/base'
-import type { Logger } from '@dwcp/interface'
+// Refuses the options that the kinds of workloads would ignore.
+import { refuseUnknown } from '@dwcp/base'
 import { MACHINE_KIND, PROGRAM_KIND } from './kind-names.js'
 import type { KindOptions } from './kinds.js'
 import type { ImageSpec, Runnable } from './run-spec.js'
@@ -15,18 +14,18 @@ export const OF_START = 'seed durable shards env on demand nodeLabels domain sig
 const OF_MACHINE = 'machine id useDisks diskImage memory cpus cpu disk disks ports allow firmware cloudInit'
 const OF_IMAGE = 'image id useDisks health label replacesEnv ports allow command memory cpus cpu disk volumes replacesImage restart'
 
-export function warnOfKindOptions({ wasm }: KindOptions, logger: Logger | undefined): void {
-  warnOfUnknown('"wasm" of startNode', wasm, OF_WASM, logger)
+export function refuseUnknownOfKinds({ wasm }: KindOptions): void {
+  refuseUnknown('"wasm" of startNode', wasm, OF_WASM)
 }
 
 /** Checks the first argument of `run`. */
-export function warnOfSpec(what: Runnable | ImageSpec, logger: Logger): void {
+export function refuseUnknownOfSpec(what: Runnable | ImageSpec): void {
   if (typeof what !== 'object' || what === null || ArrayBuffer.isView(what)) return
   if ('kind' in what) {
     // Only its own driver knows the fields of another kind.
     if (what.kind !== MACHINE_KIND && what.kind !== PROGRAM_KIND) return
-  } else if ('machine' in what) warnOfUnknown('the machine of run', what, [OF_MACHINE, OF_START], logger)
-  else warnOfUnknown('the image of run', what, [OF_IMAGE, OF_START], logger)
-  for (const key of OF_START.split(' ').filter((one) => Reflect.get(what, one) !== undefined))
-    warnApplication(logger, {}, `run ignores "${key}" in its first argument: give it in the second, as in run(what, { ${key} })`)
+  } else if ('machine' in what) refuseUnknown('the machine of run', what, [OF_MACHINE, OF_START])
+  else refuseUnknown('the image of run', what, [OF_IMAGE, OF_START])
+  const key = OF_START.split(' ').find((one) => Reflect.get(what, one) !== undefined)
+  if (key !== undefined) throw new TypeError(`run takes "${key}" in its second argument, as in run(what, { ${key} }), and not in the first`)
 }

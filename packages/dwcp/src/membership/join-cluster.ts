@@ -1,5 +1,5 @@
 import { requestEnrollment } from '@dwcp/amst/sessions'
-import { warnOfUnknown, withoutUndefined, writeAddress } from '@dwcp/base'
+import { refuseUnknown, withoutUndefined, writeAddress } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, isDwcpError, type NodeId, systemClock } from '@dwcp/interface'
 import {
   discardIdentity,
@@ -52,7 +52,7 @@ const CAUSES: Readonly<Record<string, string>> = {
  */
 export async function joinCluster(directory: string, token: string, address: Address | string, options: JoinOptions = {}): Promise<Joined> {
   const { nodeId, postQuantum, signal, clock = systemClock } = options
-  warnOfUnknown('joinCluster', options, ['nodeId postQuantum signal clock'])
+  refuseUnknown('joinCluster', options, ['nodeId postQuantum signal clock'])
   const isNew = !hasIdentity(directory)
   using identity = await openIdentity(directory, { clock, ...(nodeId === undefined ? {} : { nodeId }) })
   const where = typeof address === 'string' ? address : writeAddress(address)

@@ -1,7 +1,6 @@
-// Warns of the options that a node would ignore, and of a runtime that it does not bear.
-import { warnApplication, warnOfUnknown } from '@dwcp/base'
-import type { Logger } from '@dwcp/interface'
-import { OF_KINDS, OF_START, warnOfKindOptions, warnOfSpec } from '../kinds/kind-options.js'
+// Refuses the options that a node would ignore, and warns of a runtime that it does not bear.
+import { warnApplication, refuseUnknown } from '@dwcp/base'
+import { OF_KINDS, OF_START, refuseUnknownOfKinds, refuseUnknownOfSpec } from '../kinds/kind-options.js'
 import type { ImageSpec, Runnable } from '../kinds/run-spec.js'
 import type { RunOptions } from '../scheduling/run-options.js'
 import type { NodeOptions } from './node-options.js'
@@ -25,17 +24,17 @@ export const NODE_OPTION_NAMES: readonly string[] = OF_NODE.flatMap((line) => li
 export function warnOfNodeOptions(options: NodeOptions): void {
   const { group, limits, listen, logger } = options
   if ('deno' in process.versions) warnApplication(logger, {}, 'a node may hang or crash under Deno: run it with Node.js')
-  warnOfUnknown('startNode', options, OF_NODE, logger)
-  warnOfUnknown('"listen" of startNode', listen, ['host port addresses enroll'], logger)
-  warnOfUnknown('"group" of startNode', group, OF_GROUP, logger)
-  warnOfKindOptions(options, logger)
-  warnOfUnknown('"limits" of startNode', limits, [OF_LIMITS], logger)
+  refuseUnknown('startNode', options, OF_NODE)
+  refuseUnknown('"listen" of startNode', listen, ['host port addresses enroll'])
+  refuseUnknown('"group" of startNode', group, OF_GROUP)
+  refuseUnknownOfKinds(options)
+  refuseUnknown('"limits" of startNode', limits, [OF_LIMITS])
 }
 
-export function warnOfRunOptions(what: Runnable | ImageSpec, options: RunOptions, logger: Logger): void {
+export function refuseUnknownOfRun(what: Runnable | ImageSpec, options: RunOptions): void {
   const { durable } = options
-  warnOfUnknown('run', options, ['id onBehalfOf', OF_START], logger)
+  refuseUnknown('run', options, ['id onBehalfOf', OF_START])
   if (typeof durable === 'object')
-    warnOfUnknown('"durable" of run', durable, ['replicas failoverAfterMs takeOverMs replayMs whenFewer logBytes'], logger)
-  warnOfSpec(what, logger)
+    refuseUnknown('"durable" of run', durable, ['replicas failoverAfterMs takeOverMs replayMs whenFewer logBytes'])
+  refuseUnknownOfSpec(what)
 }

@@ -15,7 +15,7 @@ import {
   integerIn,
   numberIn,
   oneOf,
-  warnOfUnknown,
+  refuseUnknown,
   withMethods,
 } from '@dwcp/base'
 import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
@@ -141,7 +141,7 @@ export const checkTarget = (to: NodeId | Address): void => (typeof to === 'strin
 export function checkListening(options: { readonly signal?: AbortSignal } = {}): { readonly signal?: AbortSignal } {
   checkObject('options', options)
   checkSignal(options.signal)
-  warnOfUnknown('changes', options, ['signal'])
+  refuseUnknown('changes', options, ['signal'])
   return options
 }
 

@@ -1,6 +1,6 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
-import { checkBoolean, checkBytes, checkInteger, checkString, warnOfUnknown } from '@dwcp/base'
+import { checkBoolean, checkBytes, checkInteger, checkString, refuseUnknown } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
@@ -23,7 +23,7 @@ import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
 import type { DrainReport } from './drain-types.js'
 import { fleetOrders } from './fleet-orders.js'
-import { warnOfRunOptions } from './known-options.js'
+import { refuseUnknownOfRun } from './known-options.js'
 import {
   checkDrainOptions,
   checkForecast,
@@ -118,7 +118,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     checkTarget(to)
     checkMigrateOptions(options)
     refuseDryRun(options)
-    warnOfUnknown('migrate', options, ['downtimeMs maxRounds exceedDowntime signal onProgress'], logger)
+    refuseUnknown('migrate', options, ['downtimeMs maxRounds exceedDowntime signal onProgress'])
     return whileOpen(() => mover.migrate(workload, to, options))
   }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
@@ -187,7 +187,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async run(given, options = {}) {
       checkRunOptions(options)
-      warnOfRunOptions(given, options, logger)
+      refuseUnknownOfRun(given, options)
       const what = asRunnable(given)
       if (options.env) return runWithEnv(what, options, { env, run: start, view })
       return isMachineSpec(what)
@@ -205,7 +205,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkTarget(to)
       checkMigrateOptions(options)
       refuseDryRun(options)
-      warnOfUnknown('prefetch', options, ['signal onProgress'], logger)
+      refuseUnknown('prefetch', options, ['signal onProgress'])
       return whileOpen(() => mover.prefetch(workload, to, options))
     },
     stop: (workload, options) => whileOpen(() => orders.stop(workload, options)),
@@ -233,7 +233,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       const bytes = isAnyArrayBuffer(module) ? new Uint8Array(module) : module
       checkBytes('module', bytes)
       refuseDryRun(options)
-      warnOfUnknown('upgrade', options, ['isDeclared'], logger)
+      refuseUnknown('upgrade', options, ['isDeclared'])
       const { isDeclared = false } = options
       checkBoolean('isDeclared', isDeclared)
       closing.throwIfAborted()
@@ -257,7 +257,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async drain(options = {}) {
       checkDrainOptions(options)
-      warnOfUnknown('drain', options, ['only toUntrusted timeoutMs shutdownTimeoutMs signal onProgress'], logger)
+      refuseUnknown('drain', options, ['only toUntrusted timeoutMs shutdownTimeoutMs signal onProgress'])
       closing.throwIfAborted()
       const wasDraining = room.isDraining
       if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = true
@@ -288,7 +288,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     forecast(peer, options) {
       checkForecast(peer, options)
-      warnOfUnknown('forecast', options, ['horizonMs class'], logger)
+      refuseUnknown('forecast', options, ['horizonMs class'])
       return network.advisor.forecast(peer, options)
     },
     flags: () => flags.status,

@@ -30,9 +30,9 @@ export interface OperationCaller {
    * For any other event, a fault is logged.
    */
   readonly onEvent?: ((event: object, options: { readonly isDroppable: boolean }) => unknown) | undefined
-  /** Gets a warning for each unknown argument that is ignored. @defaultValue a warning of the node's logger, or of the process */
+  /** Is never called, since an unknown argument is refused. Programs for 3.4.0 give it. */
   readonly onWarning?: ((warning: string) => void) | undefined
-  /** Refuses each unknown argument. @defaultValue false */
+  /** Makes the node to which the call is forwarded refuse an argument that its version does not know. @defaultValue false */
   readonly isStrict?: boolean | undefined
   /** The query of the request that has brought the call. One that names an argument is refused, since it would be ignored. */
   readonly query?: string | undefined

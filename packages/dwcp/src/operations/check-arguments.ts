@@ -4,8 +4,6 @@ import type { OperationCaller } from '../node/operation-types.js'
 import { isDryRun } from './entry/dry-run.js'
 import { type Operation, operationError } from './entry/operation.js'
 
-/** A call with more unknown arguments than this gets no further warnings. */
-const WARNINGS_MAX = 16
 /** Both alphabets, with or without padding and line breaks: all that is decoded without a loss. */
 const BASE64 = /^[\w+/\r\n-]*(?:=[\r\n]*){0,2}$/
 
@@ -19,19 +17,16 @@ const DEPTH_MAX = 3
 type Schema = Readonly<Record<string, unknown>>
 
 /**
- * Looks for what the schema of an operation would silently drop or alter, at any depth.
+ * Refuses what the schema of an operation would silently drop or alter, at any depth.
  *
- * @returns a warning for each unknown argument that is like no known one.
- * @throws `ERR_CORE_OPERATION` for a misspelt argument, a dry run that the operation lacks, an argument in the query, text that is not base64, and with `isStrict`
- * for any unknown argument.
+ * @throws `ERR_CORE_OPERATION` for an unknown argument, an argument in the query, and text that is not base64.
  */
 export function checkArguments(
   name: string,
   entry: Operation,
   args: unknown,
-  { isStrict = false, query = '' }: Pick<OperationCaller, 'isStrict' | 'query'>,
-): readonly string[] {
-  const warnings: string[] = []
+  { query = '' }: Pick<OperationCaller, 'query'>,
+): void {
   const names = Object.keys('entries' in entry.args && isRecord(entry.args.entries) ? entry.args.entries : {})
   const isForReal = entry.right !== 'view' && !(names.includes('dryRun') && isDryRun(args))
   const refuseDryRun = (shown: string): never => {
@@ -56,8 +51,8 @@ export function checkArguments(
     )
     if (meant !== undefined) throw operationError(`"${name}" has no argument ${shown}: did you mean "${path}${meant}"? Nothing was done`)
     if (isForReal && asksForDryRun(key, given[key])) refuseDryRun(shown)
-    if (isStrict) throw operationError(`"${name}" has no argument ${shown} in the version of this node. Nothing was done`)
-    if (warnings.length < WARNINGS_MAX) warnings.push(`"${name}" has no argument ${shown}, and has ignored it`)
+    const advice = name === 'run' && key === 'durable' ? ': call "run-durable"' : ' in the version of this node'
+    throw operationError(`"${name}" has no argument ${shown}${advice}. Nothing was done`)
   }
   // The depth of the schema bounds the recursion.
   const visit = (schema: unknown, value: unknown, path: string): void => {
@@ -82,7 +77,6 @@ export function checkArguments(
       }
   }
   visit(entry.args, args, '')
-  return warnings
 }
 
 const lettersOf = (key: string): string => key.toLowerCase().replace(/[-_\s]/g, '')

@@ -7,8 +7,7 @@ import {
   disposable,
   guarded,
   isRecord,
-  warnApplication,
-  warnOfUnknown,
+  refuseUnknown,
   withoutUndefined,
 } from '@dwcp/base'
 import { DwcpError, type Principal } from '@dwcp/interface'
@@ -86,7 +85,7 @@ export class Dispatcher implements NodeOperations {
     checkString('name', name)
     checkObject('caller', caller)
     checkSignal(caller.signal)
-    warnOfUnknown('operations.call', caller, [CALLER], this.#parts().context.logger)
+    refuseUnknown('operations.call', caller, [CALLER])
     const entry = this.#table.get(name)
     if (entry === undefined)
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
@@ -174,8 +173,7 @@ export class Dispatcher implements NodeOperations {
       if (role !== undefined) requireRole(role, name, entry)
       if (role !== undefined && tenant !== undefined && entry.tenants !== 'confined')
         throw new DwcpError('ERR_CORE_DENIED', `"${name}" is not for tenants, and the caller belongs to ${tenant}`)
-      const { onWarning = (warning) => warnApplication(logger, { operation: name }, warning) } = caller
-      if (!isUnchecked) for (const warning of checkArguments(name, entry, args, caller)) guarded(logger, 'onWarning', onWarning)(warning)
+      if (!isUnchecked) checkArguments(name, entry, args, caller)
       return carryOut(parseArguments(entry.args, args), context)
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })

@@ -58,7 +58,7 @@ test('a durable workload goes on after a restart and an upgrade, until it is end
   let a = await nodes.start('a', options)
   await fails(a.run(program, { id: 'store', durable: { replicas: 1 } }), 'ERR_CORE_NO_GROUP')
   await expect(a.run(program, { durable: true })).rejects.toThrow('needs an id')
-  await expect(a.run(program, { id: 'store', durable: { copies: 1 } as never })).rejects.toThrow('has no "copies"')
+  await expect(a.run(program, { id: 'store', durable: { copies: 1 } as never })).rejects.toThrow('has no option "copies"')
   expect(existsSync(join(nodes.home, 'a', 'durable'))).toBe(false)
   await fails(a.run(new Uint8Array(8), STORE), 'ERR_MIGRATION_UNSUPPORTED')
   const both = await Promise.all([1, 2].map(() => a.run(program, { ...STORE, demand: { cpuMilli: 300 } })))

@@ -26,32 +26,22 @@ function processWarnings(): readonly string[] {
   return warnings
 }
 
-test('an option that would be ignored gets a warning, in the log or else of the process', async () => {
+test('an option that would be ignored is refused, and nothing is done', async () => {
   const nodes = new TestNodes()
-  const warnings = processWarnings()
-  const a = await nodes.start('a', { grop: {}, listen: { prot: 1 }, unset: undefined } as Partial<NodeOptions>)
-  await a.run(await loadWorkload('kv'), { id: 'store', durabel: true } as object)
-  await expect(a.run({ machine: 'db', durable: true, memroy: '2GiB' })).rejects.toThrow('--machines')
-  await expect(a.migrate('store', 'b', { downtime: 5 } as object)).rejects.toThrow('knows no node')
-  await a.operations.call('status', {}, { tennant: 'shop' } as object)
-  expect(nodes.warnings.filter((one) => / option |ignores/.test(one))).toEqual([
-    'a: startNode has no option "grop": did you mean "group"?',
-    'a: "listen" of startNode has no option "prot": did you mean "port"?',
-    'a: run has no option "durabel": did you mean "durable"?',
-    'a: the machine of run has no option "memroy": did you mean "memory"?',
-    'a: run ignores "durable" in its first argument: give it in the second, as in run(what, { durable })',
-    'a: migrate has no option "downtime": did you mean "downtimeMs"?',
-    'a: operations.call has no option "tennant": did you mean "tenant"?',
-  ])
-  const quiet = await nodes.start('quiet', { logger: silentLogger })
-  await quiet.operations.call('status', { verbosely: true })
-  for (let times = 0; times < 2; times++) await a.request('store', kv.get('key'), { timeout: 5 } as object)
-  await eventually(() =>
-    expect(warnings.filter((one) => one.startsWith('DwcpWarning'))).toEqual([
-      'DwcpWarning: "status" has no argument "verbosely", and has ignored it',
-      'DwcpWarning: a request has no option "timeout": did you mean "timeoutMs"?',
-    ]),
-  )
+  await expect(nodes.start('a', { grop: {} } as object)).rejects.toThrow('startNode has no option "grop": did you mean "group"?')
+  await expect(nodes.start('a', { listen: { prot: 1 } } as object)).rejects.toThrow('"listen" of startNode has no option "prot"')
+  const a = await nodes.start('a', { unset: undefined } as Partial<NodeOptions>)
+  const refused: readonly (readonly [() => Promise<unknown>, string])[] = [
+    [async () => a.run(await loadWorkload('kv'), { id: 'store', durabel: true } as object), 'no option "durabel": did you mean "durable"?'],
+    [() => a.run({ machine: 'db', memroy: '2GiB' }), 'the machine of run has no option "memroy": did you mean "memory"?'],
+    [() => a.run({ machine: 'db', durable: true }), 'run takes "durable" in its second argument'],
+    [() => a.migrate('store', 'b', { downtime: 5 } as object), 'migrate has no option "downtime": did you mean "downtimeMs"?'],
+    [() => a.request('store', kv.get('key'), { patience: 5 } as object), 'a request has no option "patience": leave it out'],
+    [() => a.operations.call('status', {}, { tennant: 'shop' } as object), 'no option "tennant": did you mean "tenant"?'],
+    [() => a.operations.call('run', { program: 'kv', durable: true }), 'no argument "durable": call "run-durable"'],
+  ]
+  for (const [call, message] of refused) await expect(call()).rejects.toThrow(message)
+  expect(a.workloads()).toEqual([])
 })
 
 test('under Deno a node says what to change', () => {
@@ -71,10 +61,11 @@ test('a listener that rejects and a logger that throws are reported, and the nod
   const a = await nodes.start('a', { logger: { ...silentLogger, error, warn: () => expect.unreachable() } })
   const b = await nodes.start('b', { join: [a.address] })
   await acquainted(a, b)
-  for (const id of ['one', 'two']) await a.run(await loadWorkload('kv'), { id, unknown: true } as object)
+  for (const id of ['one', 'two']) await a.run(await loadWorkload('kv'), { id })
+  await a.run(await loadWorkload('kv'), { id: 'warned', durable: { failoverAfterMs: 60_000 } })
   await a.prefetch('one', 'b', { onProgress: failing('prefetch') })
-  const caller = { onEvent: failing('event'), onWarning: failing('warning') }
-  await a.operations.call('migrate', { workload: 'one', to: 'b', exceedDowntime: true, unknown: true }, caller)
+  const caller = { onEvent: failing('event') }
+  await a.operations.call('migrate', { workload: 'one', to: 'b', exceedDowntime: true }, caller)
   await a.migrate('two', 'b', { exceedDowntime: true, onProgress: failing('migrate') })
   await a.drain({ onProgress: failing('drain') })
   using _check = b.reportProblems(failing('check') as () => [])
@@ -84,7 +75,7 @@ test('a listener that rejects and a logger that throws are reported, and the nod
   const players = a.state.map('players')
   using _listening = players.onChange(failing('state'))
   players.set('ann', 1)
-  const names = ['prefetch', 'event', 'warning', 'migrate', 'drain', 'state']
+  const names = ['prefetch', 'event', 'migrate', 'drain', 'state']
   await eventually(() => expect([...errors]).toEqual(expect.arrayContaining(names.map((name) => `Error: ${name}`))))
   expect(warnings).toContain('DwcpWarning: the logger has thrown')
 })

@@ -11,7 +11,7 @@ const CHECK_MS = 1000
 
 /** An operation for a caller who was admitted. */
 export interface OperationRoute {
-  call(args: Readonly<Record<string, unknown>>, caller: Pick<OperationCaller, 'signal' | 'onEvent' | 'onWarning'>): Promise<unknown>
+  call(args: Readonly<Record<string, unknown>>, caller: Pick<OperationCaller, 'signal' | 'onEvent'>): Promise<unknown>
   /** @defaultValue 1 MiB */
   readonly maxBodyBytes?: number
   /** Cancels the operation. */
@@ -35,20 +35,13 @@ export async function answerOperation(request: IncomingMessage, response: Server
   try {
     const args = parseBody(await readBody(request, maxBodyBytes)) ?? {}
     if (!isRecord(args)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the body must be a JSON object with the arguments')
-    const warnings: string[] = []
-    const onWarning = (warning: string): void => {
-      warnings.push(warning)
-      if (!response.headersSent) response.setHeader('dwcp-warnings', asciiJson(warnings))
-    }
-    const jsonOf = (result: unknown): string =>
-      JSON.stringify(warnings.length > 0 && isRecord(result) ? { warnings, ...result } : (result ?? null))
     if (!request.headers.accept?.includes('text/event-stream'))
-      return send(response, 200, jsonOf(await route.call(args, { signal: left.signal, onWarning })))
+      return send(response, 200, jsonOf(await route.call(args, { signal: left.signal })))
     using stream = new EventStream(response, { clock, closing: left.signal })
     using _checks = check && every(clock, CHECK_MS, () => void check().catch((error: unknown) => left.abort(error)))
     const onEvent: OperationCaller['onEvent'] = (event, { isDroppable }) =>
       isDroppable && stream.isFull ? undefined : stream.write(`data: ${JSON.stringify(event)}\n\n`)
-    const result = await route.call(args, { signal: stream.signal, onEvent, onWarning })
+    const result = await route.call(args, { signal: stream.signal, onEvent })
     await stream.write(`event: result\ndata: ${jsonOf(result)}\n\n`)
     response.end()
   } catch (error) {
@@ -56,5 +49,4 @@ export async function answerOperation(request: IncomingMessage, response: Server
   }
 }
 
-/** A header holds only printable ASCII. Other characters of a name become question marks. */
-const asciiJson = (texts: readonly string[]): string => JSON.stringify(texts.map((text) => text.replace(/[^ -~]/g, '?')))
+const jsonOf = (result: unknown): string => JSON.stringify(result ?? null)

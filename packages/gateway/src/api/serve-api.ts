@@ -8,8 +8,8 @@ import {
   isRecord,
   numberIn,
   objectOf,
+  refuseUnknown,
   similarWord,
-  warnOfUnknown,
   withMethods,
 } from '@dwcp/base'
 import type { DwcpNode } from '@dwcp/core'
@@ -71,12 +71,7 @@ export async function serveApi(node: DwcpNode, options: ApiOptions = {}): Promis
       publicMetrics: checkBoolean,
     },
   )
-  warnOfUnknown(
-    'serveApi',
-    options,
-    ['listen tls postQuantum hosts clock logger oidc requestsPerSecond pages publicMetrics'],
-    options.logger,
-  )
+  refuseUnknown('serveApi', options, ['listen tls postQuantum hosts clock logger oidc requestsPerSecond pages publicMetrics'])
   const checkOidc = options.oidc && (await import('./oidc.js')).oidcCheck(options.oidc, options.clock ?? systemClock)
   return openServer({ ...options, node, needsTls: true }, (parts) => apiRoutes(node, { ...options, ...parts }, checkOidc))
 }

@@ -24,9 +24,9 @@ export default class Board {
     return painter
   }
 
-  /** `--objects admit` asks this before each request to /objects/NAME. Everybody may look at a picture, and the rest needs the secret. */
-  async admit({ method, headers }: Request) {
-    if (method === 'GET') return this.strokes > 0
+  /** `--objects admit` asks this before each request. Everybody may get the page and look at a picture, and the rest needs the secret. */
+  async admit({ method, headers, url }: Request) {
+    if (method === 'GET') return this.strokes > 0 || !new URL(url).pathname.startsWith('/objects/')
     const key = env['ADMIN_KEY']
     // Hashes are compared, so that the time of the answer tells nothing about the key.
     return Boolean(key) && (await hashOf(headers.get('authorization') ?? '')) === (await hashOf(`Bearer ${key}`))

@@ -7,10 +7,10 @@ import {
   completeLogger,
   LinkedAbort,
   messageOf,
+  refuseUnknown,
   SharedAbort,
   sleepUntilAborted,
   unlessAborted,
-  refuseUnknown,
   writeAddress,
 } from '@dwcp/base'
 import { bytesIn, type Control, type PoolSite } from '@dwcp/control'

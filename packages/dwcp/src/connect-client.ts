@@ -110,11 +110,7 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
   checkOptions(options)
   const { clock = systemClock, maxOpenRequests, postQuantum, resendMs, tls } = options
   const logger = completeLogger(options.logger)
-  refuseUnknown(
-    'connectClient',
-    options,
-    ['nodes id tls trust plaintext postQuantum clock logger resendMs maxOpenRequests clusters'],
-  )
+  refuseUnknown('connectClient', options, ['nodes id tls trust plaintext postQuantum clock logger resendMs maxOpenRequests clusters'])
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
   const byDefault = await defaultSecurity(id, options)
   const linksTo = ({ nodes, tls: own, trust, plaintext }: ConnectClientOptions): ClusterLinks => {

@@ -1,4 +1,4 @@
-import { checkObject, checkString, completeLogger, Owned, SharedAbort, unlessAborted, refuseUnknown, writeAddress } from '@dwcp/base'
+import { checkObject, checkString, completeLogger, Owned, refuseUnknown, SharedAbort, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
 import type { DwcpNode } from '@dwcp/core'
 import { openIdentity, openTrustStore } from '@dwcp/core/security'

@@ -46,6 +46,20 @@ test('a request reaches the object that its URL names, if the class lets it in',
   expect([await response.text(), await namesOf('url')]).toEqual(['whole', ['url ä/b', 'url-x']])
 })
 
+test('the main object and its feeds are behind the check too, unless it is public', async () => {
+  const logged: string[] = []
+  const logger = { ...silentLogger, warn: (_: unknown, text = '') => void logged.push(text) }
+  await using web = await serveProgram(a, 'room', { objects: 'admit', feeds: ['said'], logger })
+  for (const path of ['/', '/objects/', '/objects/a/../../page', '/feeds/said']) expect(await statusOf(web.url + path), path).toBe(403)
+  expect(logged).toEqual([expect.stringContaining('--public-main')])
+  expect(await statusOf(web.url, MEMBER)).toBe(201)
+  const events = collect(await open(`${web.url}/feeds/said`, MEMBER))
+  await a.program<Room>('room').say('checked')
+  await expect.poll(events, WAIT).toContain('checked')
+  await using free = await serveProgram(a, 'room', { objects: 'admit', publicMain: true })
+  expect([await statusOf(free.url), await statusOf(`${free.url}/objects/ann`)]).toEqual([201, 403])
+})
+
 test('a reader follows the feed of an object until that is deleted, and cannot bring it back', async () => {
   await using web = await serveProgram(a, 'room', { objects: 'admit', feeds: ['said'] })
   const url = `${web.url}/objects/feed/feeds/said`

@@ -16,7 +16,7 @@ interface DevFlags extends NodeFlags, EnvFlags, Pick<ConfirmFlags, 'yes'> {
 }
 
 /** `dev` takes all flags of a node. Its help lists those that matter while one writes a class. */
-const LISTED = /^--(dir|http|feed|objects|socket.*|allow-fetch|log-level|json)$/
+const LISTED = /^--(dir|http|feed|objects|public-main|socket.*|allow-fetch|log-level|json)$/
 
 export function addDevCommand(program: Command): void {
   const dev = nodeFlags(program.command('dev'))

@@ -12,6 +12,7 @@ export interface GatewayFlags {
   readonly serve?: string
   readonly feed?: readonly string[]
   readonly objects?: string
+  readonly publicMain?: boolean
   readonly socket?: string
   readonly socketOrigin?: readonly string[]
   readonly socketRate?: number
@@ -43,6 +44,7 @@ const NEEDS: Readonly<Partial<Record<keyof GatewayFlags, readonly (keyof Gateway
   serve: ['http'],
   feed: ['http'],
   objects: ['http'],
+  publicMain: ['objects'],
   socket: ['http'],
   socketOrigin: ['socket'],
   socketRate: ['socket'],
@@ -67,6 +69,7 @@ export function addGatewayFlags(command: Command): Command {
     .option('--serve <workload>', 'the workload that --http serves, wherever it runs (default: the one of dwcp run)')
     .repeated('--feed <name>', 'let --http serve this feed as server-sent events at /feeds/<name>; can be repeated', names)
     .option('--objects <method>', 'let --http serve named objects at /objects/<name>, to the visitors that this method lets in')
+    .option('--public-main', 'with --objects: let every visitor reach the main object, without that method')
     .option('--socket <method>', 'let --http serve WebSockets at /sockets/<name>; this method returns the session of each client')
     .repeated('--socket-origin <origin>', 'another site whose pages may open sockets, or *; can be repeated', names)
     .parsed('--socket-rate <count>', 'how many messages a second are read from each socket (default: 1000)', wholeNumber(1, 999_999_999))
@@ -106,7 +109,7 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
     http: http && {
       listen: http,
       workload: workload ?? '',
-      ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects, sockets }),
+      ...withoutUndefined({ ...both, feeds: flags.feed, objects: flags.objects, publicMain: flags.publicMain, sockets }),
     },
     metricsWorkloads: flags.metricsWorkloads,
     api: api && {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { checkInteger, checkNumber, checkObject, checkSignal, checkString, TIMER_MS_MAX, refuseUnknown, wrongType } from '@dwcp/base'
+import { checkInteger, checkNumber, checkObject, checkSignal, checkString, refuseUnknown, TIMER_MS_MAX, wrongType } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { laneOwner, MAX_NAME_LENGTH } from '../workloads/batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from '../workloads/batch-stream.js'

@@ -1,5 +1,5 @@
 // Refuses the options that a node would ignore, and warns of a runtime that it does not bear.
-import { warnApplication, refuseUnknown } from '@dwcp/base'
+import { refuseUnknown, warnApplication } from '@dwcp/base'
 import { OF_KINDS, OF_START, refuseUnknownOfKinds, refuseUnknownOfSpec } from '../kinds/kind-options.js'
 import type { ImageSpec, Runnable } from '../kinds/run-spec.js'
 import type { RunOptions } from '../scheduling/run-options.js'

@@ -54,7 +54,7 @@ interface NodeParts {
 
 /** Puts the public face on the parts of a node. */
 export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
-  const { changes, closing, flags, group, kinds, logger, network, room } = context
+  const { changes, closing, flags, group, kinds, network, room } = context
   const { id } = context.options
   const { close, operations, state } = parts
   const { mover, publisher, starter, statuses, view } = parts.fleet

@@ -21,12 +21,7 @@ type Schema = Readonly<Record<string, unknown>>
  *
  * @throws `ERR_CORE_OPERATION` for an unknown argument, an argument in the query, and text that is not base64.
  */
-export function checkArguments(
-  name: string,
-  entry: Operation,
-  args: unknown,
-  { query = '' }: Pick<OperationCaller, 'query'>,
-): void {
+export function checkArguments(name: string, entry: Operation, args: unknown, { query = '' }: Pick<OperationCaller, 'query'>): void {
   const names = Object.keys('entries' in entry.args && isRecord(entry.args.entries) ? entry.args.entries : {})
   const isForReal = entry.right !== 'view' && !(names.includes('dryRun') && isDryRun(args))
   const refuseDryRun = (shown: string): never => {

@@ -55,9 +55,9 @@ export async function testProgram(file: string | URL | Uint8Array, options: Test
       const { method, url, signal } = request
       const check = options.objects
       const name = /^\/objects\/([^/]+)/.exec(new URL(url).pathname)?.[1]
-      const isVisit = check !== undefined && name !== undefined
+      const isVisit = check !== undefined && (name !== undefined || options.publicMain !== true)
       const sent = { method, url, headers: [...request.headers], body: new Uint8Array(await request.arrayBuffer()), streams: true }
-      const target = { workload: WORKLOAD, object: isVisit ? decodeURIComponent(name) : '' }
+      const target = { workload: WORKLOAD, object: isVisit ? decodeURIComponent(name ?? '') : '' }
       const answer = await client.programs.fetch(target, { ...sent, visit: isVisit ? { check } : undefined }, { signal })
       return toResponse(answer, request)
     },

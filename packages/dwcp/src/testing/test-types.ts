@@ -22,6 +22,8 @@ export interface TestProgramOptions extends BuildOptions {
   readonly programs?: Readonly<Record<string, Readonly<Record<string, (this: StandInContext, ...args: never[]) => unknown>>>>
   /** The method that lets visitors in, as for `--objects`. With it, `fetch` of a URL below `/objects/<name>` reaches that object. */
   readonly objects?: string
+  /** As `--public-main`: `fetch` reaches the main object without that method. @defaultValue false */
+  readonly publicMain?: boolean
 }
 
 /** One line that the class has logged, or the reason for which it was stopped. */

@@ -4,7 +4,7 @@ import { isDwcpError, type Logger, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interfac
 import { gatewayError } from '../errors.js'
 import { startOf } from './feeds.js'
 
-/** What a URL below `/objects/` names. */
+/** What a URL names. The main object has the empty name. */
 export interface ObjectRoute {
   readonly object: string
   readonly feed: string | undefined
@@ -16,17 +16,19 @@ const ROUTE = /^\/objects\/([^/]+)(.*)$/
 /** The status with which a class lets a reader go on to a feed. No `Response` can have it. */
 const CONTINUE = 100
 
-/** The routes below `/objects/`. Each request passes the class's own check first. */
+/** The routes of a class whose objects have URLs. Each request passes the class's own check first. */
 export class ObjectRoutes {
   readonly #programs: ProgramCalls
   readonly #options
   #hasWarned = false
+  #hasToldOfMain = false
 
   constructor(
     programs: ProgramCalls,
     options: {
       readonly workload: string
       readonly check: string
+      readonly publicMain: boolean
       readonly feedsByPath: ReadonlyMap<string, string>
       readonly logger: Logger
     },
@@ -35,14 +37,14 @@ export class ObjectRoutes {
     this.#options = options
   }
 
-  /** Gives nothing for any other URL. @throws `ERR_GATEWAY_REQUEST` */
-  find(request: IncomingMessage): ObjectRoute | undefined {
+  /** Gives nothing for a URL of the main object, if that is public. @throws `ERR_GATEWAY_REQUEST` */
+  find(request: IncomingMessage, feedOfMain: string | undefined): ObjectRoute | undefined {
     // The class sees the URL without its dot segments, and must find the same name in it.
     const [, name, rest = ''] = ROUTE.exec(new URL(`http://host${request.url}`).pathname) ?? []
-    if (name === undefined) return undefined
-    const feed = request.method === 'GET' ? this.#options.feedsByPath.get(rest) : undefined
+    if (name === undefined && this.#options.publicMain) return undefined
+    const feed = name === undefined ? feedOfMain : request.method === 'GET' ? this.#options.feedsByPath.get(rest) : undefined
     const start = feed === undefined ? undefined : startOf(request)
-    return { object: decodeName(name), feed, from: typeof start === 'number' ? start : undefined }
+    return { object: decodeName(name ?? ''), feed, from: typeof start === 'number' ? start : undefined }
   }
 
   /** Gives the response of the check or of `fetch`, or nothing if the visitor may read the feed. */
@@ -54,6 +56,11 @@ export class ObjectRoutes {
     const { workload, check, logger } = this.#options
     try {
       const response = await this.#programs.fetch({ workload, object }, { ...request, visit: { check, ...wanted } }, options)
+      if (object === '' && (response.status === 401 || response.status === 403) && !this.#hasToldOfMain) {
+        this.#hasToldOfMain = true
+        const remedy = `if everybody may reach that object without ${check}, give --public-main, or "publicMain" to serveProgram`
+        logger.warn({ workload, check }, `the main object of ${workload} has refused a visitor: ${remedy}`)
+      }
       return response.status === CONTINUE ? undefined : response
     } catch (error) {
       const lacksCheck = isDwcpError(error, 'ERR_PROGRAM_NO_MEMBER') && error.details['what'] === 'method'

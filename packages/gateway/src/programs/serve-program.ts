@@ -1,5 +1,5 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
-import { checkFields, checkObject, checkString, listOf, warnOfUnknown } from '@dwcp/base'
+import { checkBoolean, checkFields, checkObject, checkString, listOf, refuseUnknown } from '@dwcp/base'
 import type { DwcpNode, ProgramClient, ProgramRequest, ProgramResponse } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
@@ -20,11 +20,14 @@ export interface ProgramGatewayOptions extends GatewayOptions {
   readonly feeds?: readonly string[]
   /**
    * The method that lets visitors in to named objects. With it, `/objects/<name>/…` reaches `fetch` of that object, and
-   * `/objects/<name>/feeds/<feed>` one of its `feeds`. The method gets the request, and returns `true` to let it in.
+   * `/objects/<name>/feeds/<feed>` one of its `feeds`. The method gets the request, and returns `true` to let it in. For any
+   * other URL, that method of the main object is asked.
    *
    * @defaultValue every URL reaches the main object
    */
   readonly objects?: string
+  /** Lets every visitor reach the main object without the method of `objects`. @defaultValue false */
+  readonly publicMain?: boolean
   /** Serves WebSockets at `/sockets` and `/sockets/<name>`, and their client at `/sockets.js`. @defaultValue none */
   readonly sockets?: SocketOptions
 }
@@ -50,8 +53,13 @@ export async function serveProgram(
   checkObject('client', client)
   checkObject('client.programs', client.programs, 'fetch')
   checkString('workload', workload)
-  checkFields('options', options, {}, { feeds: listOf(checkString), objects: checkString, sockets: checkSocketOptions })
-  warnOfUnknown('serveProgram', options, ['listen tls postQuantum hosts clock logger feeds objects sockets'], options.logger)
+  checkFields(
+    'options',
+    options,
+    {},
+    { feeds: listOf(checkString), objects: checkString, publicMain: checkBoolean, sockets: checkSocketOptions },
+  )
+  refuseUnknown('serveProgram', options, ['listen tls postQuantum hosts clock logger feeds objects publicMain sockets'])
   const { programs, rules } = client
   const prefix = workload.slice(0, Math.max(0, workload.indexOf('/')))
   const target = { workload }
@@ -60,8 +68,9 @@ export async function serveProgram(
   return openServer({ ...options, node: client }, (parts) => {
     const feeds = new Feeds(programs, parts)
     const tenants = rules && new TenantGate({ rules }, parts.clock)
-    const { objects: check } = options
-    const objects = check === undefined ? undefined : new ObjectRoutes(programs, { workload, check, feedsByPath, logger: parts.logger })
+    const { objects: check, publicMain = false } = options
+    const objects =
+      check === undefined ? undefined : new ObjectRoutes(programs, { workload, check, publicMain, feedsByPath, logger: parts.logger })
 
     async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
       const { method = 'GET', url = '' } = request
@@ -76,11 +85,11 @@ export async function serveProgram(
             'ERR_GATEWAY_REQUEST',
             '/feeds/ has only the main object, and takes no ?object=: --objects serves the named ones',
           )
-        return await feeds.stream(request, response, { target, feed })
       }
+      const route = objects?.find(request, feed)
+      if (feed !== undefined && route === undefined) return await feeds.stream(request, response, { target, feed })
       const body = await readBody(request, MAX_CALL_BYTES)
       const sent = { ...described, body, streams: true }
-      const route = objects?.find(request)
       const traced = { traceparent: traceOf(request) }
       const given = await (route === undefined ? programs.fetch(target, sent, traced) : objects?.visit(route, sent, traced))
       if (given === undefined)

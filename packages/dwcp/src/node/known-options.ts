@@ -21,7 +21,7 @@ const OF_LIMITS = 'prepareTimeoutMs idleTimeoutMs partingTimeoutMs stallTimeoutM
 /** The names of all options of a node. */
 export const NODE_OPTION_NAMES: readonly string[] = OF_NODE.flatMap((line) => line.split(' '))
 
-export function warnOfNodeOptions(options: NodeOptions): void {
+export function refuseUnknownOfNode(options: NodeOptions): void {
   const { group, limits, listen, logger } = options
   if ('deno' in process.versions) warnApplication(logger, {}, 'a node may hang or crash under Deno: run it with Node.js')
   refuseUnknown('startNode', options, OF_NODE)

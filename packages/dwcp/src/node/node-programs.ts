@@ -13,7 +13,7 @@ import {
   isRecord,
   numberIn,
   oneOf,
-  warnOfUnknown,
+  refuseUnknown,
 } from '@dwcp/base'
 import { type Clock, DwcpError, type Logger, silentLogger } from '@dwcp/interface'
 import { decodeLogLine } from '@dwcp/program/wire'
@@ -161,7 +161,7 @@ export function envAndLogs(operations: NodeOperations, { env, logs, secrets: sto
         { follow: checkBoolean, object: checkString, level: oneOf(LOG_LEVELS), onWarning: checkFunction, ...numbers },
       )
       checkSignal(options.signal)
-      warnOfUnknown('logs', options, ['follow object level sinceMs limit onWarning signal'])
+      refuseUnknown('logs', options, ['follow object level sinceMs limit onWarning signal'])
       const onWarning = guarded(silentLogger, 'onWarning', options.onWarning)
       for await (const lines of readLogs(logs, workload, { ...options, onWarning })) yield* lines
     },

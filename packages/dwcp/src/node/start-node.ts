@@ -40,7 +40,7 @@ import { followDeclaredStops } from '../workloads/declared-stops.js'
 import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
 import { requireSameNode } from './directory-owner.js'
-import { warnOfNodeOptions } from './known-options.js'
+import { refuseUnknownOfNode } from './known-options.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
 import { checkNodeOptions, settledOptions } from './node-arguments.js'
@@ -73,7 +73,7 @@ import { Survivors } from './survivors.js'
 export async function startNode(options: NodeOptions): Promise<DwcpNode> {
   checkNodeOptions(options)
   const settled = settledOptions(options)
-  warnOfNodeOptions(settled)
+  refuseUnknownOfNode(settled)
   const { dataDirectory, logger = silentLogger, onDiskFull, signal } = settled
   signal?.throwIfAborted()
   const warn = (error: unknown): void => logger.warn({ dataDirectory, error }, 'the node starts when its disk has room')

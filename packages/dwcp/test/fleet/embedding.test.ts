@@ -8,7 +8,7 @@ import { eventually } from '@dwcp/compliance'
 import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { NodeOptions } from '../../src/index.ts'
-import { warnOfNodeOptions } from '../../src/node/known-options.ts'
+import { refuseUnknownOfNode } from '../../src/node/known-options.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from './nodes.ts'
 
@@ -48,7 +48,7 @@ test('under Deno a node says what to change', () => {
   const warn = vi.fn<Logger['warn']>()
   process.versions['deno'] = '2.9.0'
   onTestFinished(() => void Reflect.deleteProperty(process.versions, 'deno'))
-  warnOfNodeOptions({ id: 'a', dataDirectory: 'a', logger: { ...silentLogger, warn } })
+  refuseUnknownOfNode({ id: 'a', dataDirectory: 'a', logger: { ...silentLogger, warn } })
   expect(warn.mock.calls).toEqual([[{}, 'a node may hang or crash under Deno: run it with Node.js']])
 })
 

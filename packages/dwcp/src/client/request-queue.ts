@@ -221,10 +221,7 @@ export class RequestQueue implements Seeker {
   /** @returns whether the request has ended. */
   #refuse(node: KnownNode, request: OpenRequest, { code, message, newest }: Refusal): boolean {
     const details = { node: node.name, workload: this.#workload }
-    const error = new DwcpError(code, message, {
-      retryable: code === 'ERR_WORKLOAD_DISK_FULL' || code === 'ERR_WORKLOAD_KEYS_FULL',
-      details,
-    })
+    const error = new DwcpError(code, message, { retryable: code === 'ERR_WORKLOAD_DISK_FULL', details })
     // An earlier send may have been carried out, perhaps by a former owner. Only the workload can tell, when it answers again.
     const wasSent = request.doubts > 0
     if (request.outlasts?.(error, wasSent) || (wasSent && isUnavailable(error))) {

@@ -216,7 +216,7 @@ test('a key is refused long after its answer is forgotten, and a new one while t
   const moved = new ClientRequests(LIMITS, first.state())
   expect([keyed('k0'), keyed('new'), ask('other', 1)].map((one) => codeOf(() => moved.accept(one)))).toEqual([
     'ERR_WORKLOAD_STALE_REQUEST',
-    'ERR_WORKLOAD_KEYS_FULL',
+    'ERR_WORKLOAD_LIMIT',
     'accepted',
   ])
   vi.setSystemTime(Date.now() + 300_000)

@@ -109,7 +109,7 @@ export class ClientRequests {
 
   /**
    * @returns the answer if it is known, else undefined: it will come from {@link ClientRequests.reply}.
-   * @throws `ERR_WORKLOAD_STALE_REQUEST`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_KEYS_FULL` or `ERR_WORKLOAD_LIMIT`.
+   * @throws `ERR_WORKLOAD_STALE_REQUEST`, `ERR_WORKLOAD_BUSY` or `ERR_WORKLOAD_LIMIT`.
    */
   accept(request: WorkloadRequest): Uint8Array | undefined {
     const { client, sequence } = request

@@ -29,7 +29,7 @@ export class UsedKeys {
     this.#batches = [...batches]
   }
 
-  /** @throws `ERR_WORKLOAD_STALE_REQUEST` for a key that was used, and `ERR_WORKLOAD_KEYS_FULL` if a new one could not be remembered. */
+  /** @throws `ERR_WORKLOAD_STALE_REQUEST` for a key that was used, and `ERR_WORKLOAD_LIMIT` if a new one could not be remembered. */
   requireNew(client: string): void {
     if (!client.endsWith(SUFFIX)) return
     const wanted = hashOf(client)
@@ -37,10 +37,7 @@ export class UsedKeys {
       throw wasmError('ERR_WORKLOAD_STALE_REQUEST', 'a call with this key was answered before, and that answer is no longer kept')
     if (isRecent(this.#batches.at(-FULL_BATCHES))) {
       const what = `the workload cannot remember more than ${((FULL_BATCHES - 1) * KEY_BATCH_BYTES) / HASH_BYTES} keys in ${KEEP_MS / 60_000} minutes`
-      throw wasmError(
-        'ERR_WORKLOAD_KEYS_FULL',
-        `${what}, so the call was not carried out: try again later, or spread the calls over shards`,
-      )
+      throw wasmError('ERR_WORKLOAD_LIMIT', `${what}, so the call was not carried out: try again later, or spread the calls over shards`)
     }
   }
 

@@ -142,18 +142,21 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 180_000 }, ()
     expect(a.node.fleet.workloads()).toEqual([])
   })
 
-  test('does not boot by itself without a group while a host that may have newer disks is silent', async () => {
+  test('boots only by force without a group while a host that may have newer disks is silent', async () => {
     const [a, b] = await twoSites()
     await runAndWrite(a, 1)
     await expect.poll(() => a.node.fleet.nodes().find(({ id }) => id === 'b')?.traits, SOON).toBeDefined()
     await b.node.close()
     await cut(a, (pid) => process.kill(pid, 'SIGKILL'))
     await a.restart()
-    const problem = { message: expect.stringMatching(/vm does not start by itself.* on b,.*dwcp start --machine vm/) }
+    const problem = { message: expect.stringMatching(/vm does not start by itself.* on b,.*dwcp start --machine vm --force-disks/) }
     await expect
       .poll(() => a.node.operations.call('status'), { timeout: 90_000 })
       .toMatchObject({ problems: expect.arrayContaining([expect.objectContaining(problem)]) })
     expect(a.node.fleet.off()).toMatchObject([{ status: 'pending' }])
+    await expect(start(a)).rejects.toThrow(/newer disks on b, .*--force-disks/)
+    await start(a, { useDisks: 'force' })
+    await stop(a)
     await start(a)
     expect(byteOf(a)).toBe(1)
 

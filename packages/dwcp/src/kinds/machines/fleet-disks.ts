@@ -50,6 +50,8 @@ const Answer = v.array(NodeDisksSchema)
 /** Knows which node has the newest disks of a workload, and lets it start nowhere else. */
 export class FleetDisks {
   readonly local: LocalDisks
+  /** Without a group, waits for the hosts that may have newer disks than these, and gives the silent ones. Undefined if there is none. */
+  unheardHostsOf: (record: DiskRecord) => Promise<readonly NodeId[]> | undefined = () => undefined
   readonly #parts: FleetDiskParts
   readonly #self: NodeId
   readonly #isUntrusted: (node: NodeId) => boolean
@@ -242,7 +244,13 @@ export class FleetDisks {
     const survey = await this.survey(workload)
     const choice = chooseBoot(this.#factsOf(launch, survey), this.#self, use)
     if ('why' in choice) throw errorOf(choice, this.#caseOf(workload, survey))
-    return { ...choice, note: startNote(needs) }
+    const own = use === undefined ? survey.newest.find(({ node, sizeBytes }) => node === this.#self && sizeBytes > 0) : undefined
+    const silent = await (own && this.unheardHostsOf(own))
+    if (silent === undefined) return { ...choice, note: startNote(needs) }
+    // All have answered meanwhile, and what they have told may change the choice.
+    if (silent.length === 0) return this.#bootOrder(launch)
+    const advice = `start that node, or boot the disks on ${this.#self} with --force-disks`
+    throw disksError(workload, `${workload} may have got newer disks on ${silent.join(', ')}, from which no answer has come: ${advice}`)
   }
 
   /**

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
+import type { DiskRecord } from '../../../fleet/disk-records.js'
 import { RETRY_MS } from '../../../limits.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import type { ReportedProblem } from '../../../workloads/health-types.js'
@@ -27,6 +28,8 @@ export class WantedMachines {
   #isInformed = false
   /** Without a group, the hosts of machines that have not answered since this node's start. Each may have newer disks. */
   #unheard: readonly NodeId[] = []
+  /** The identity and the generation of the disks that the node has found at its start, until their machine is seen to run. */
+  readonly #found = new Map<WorkloadId, string>()
 
   constructor(parts: WantedParts) {
     this.#parts = parts
@@ -34,9 +37,17 @@ export class WantedMachines {
 
   /** Goes on with what an earlier process has left undone. Call this when the node has joined its fleet. */
   async start(formerNodes: readonly NodeId[], giveSecrets: StartedParts['giveSecrets']): Promise<void> {
-    const { disks, table } = this.#parts
+    const { disks, group, table, view } = this.#parts
     const found = await disks.local.allStored()
     this.#giveSecrets = giveSecrets
+    if (group === undefined && found.length > 0) {
+      for (const one of found) this.#found.set(one.id, versionOf(one))
+      this.#unheard = view.machineHosts().filter((node) => formerNodes.includes(node))
+      // A host that has answered once has told of its disks, even if it falls silent again.
+      this.#silentHosts()
+      view.changes.follow(() => this.#silentHosts())
+      disks.unheardHostsOf = (record) => this.#unheardHostsOf(record)
+    }
     for (const { id, identity, standing } of found) if (standing !== 'copy') this.#machineOf(id, identity).review()
     disks.local.shownOf = (id) => (this.#machines.has(id) ? this.#machines.get(id)?.shown : {})
     for (const id of table.names()) this.review(id)
@@ -47,7 +58,9 @@ export class WantedMachines {
 
   /** Call this when a workload has changed. */
   review(id: WorkloadId): void {
-    const isMachine = this.#parts.table.find(id)?.orders?.['guest.look'] !== undefined
+    const workload = this.#parts.table.find(id)
+    const isMachine = workload?.orders?.['guest.look'] !== undefined
+    if (isMachine && !workload?.isOff) this.#found.delete(id)
     if (this.#giveSecrets !== undefined && (isMachine || this.#machines.has(id))) this.#machineOf(id).review()
   }
 
@@ -58,10 +71,10 @@ export class WantedMachines {
   }
 
   problems(): readonly ReportedProblem[] {
-    const silent = this.#silentHosts().join(', ')
+    const silent = this.#isInformed ? this.#silentHosts().join(', ') : ''
     const book = join(this.#parts.options.dataDirectory, 'ownership', 'addresses.json')
     const waits = (id: WorkloadId): string =>
-      `does not start by itself, since it may have got newer disks on ${silent}, from which no answer has come: start that node, or boot the disks here (dwcp start --machine ${id}). If that node is gone for good, revoke its key, or delete ${book} while this node is down`
+      `does not start by itself, since it may have got newer disks on ${silent}, from which no answer has come: start that node, or boot the disks here (dwcp start --machine ${id} --force-disks). If that node is gone for good, revoke its key, or delete ${book} while this node is down`
     return [...this.#machines].flatMap(([id, { isWaitingToStart, problems }]) =>
       [...problems, ...(isWaitingToStart && silent !== '' ? [waits(id)] : [])].map((problem) => ({
         kind: 'workload',
@@ -194,6 +207,13 @@ export class WantedMachines {
     return this.#unheard
   }
 
+  /** Undefined if no host that is silent can have newer disks than these. Otherwise it waits, and gives those that still are. */
+  #unheardHostsOf(record: DiskRecord): Promise<readonly NodeId[]> | undefined {
+    if (this.#found.get(record.id) !== versionOf(record) || this.#silentHosts().length === 0) return undefined
+    const isSettled = (): boolean => this.#isInformed || this.#silentHosts().length === 0
+    return this.#parts.view.until(isSettled, PEERS_MS).then(() => this.#silentHosts())
+  }
+
   /** A group knows who has run what. Without one, only the other nodes do, and each may be the one. */
   async #inform(formerNodes: readonly NodeId[]): Promise<void> {
     const { clock, closing, group, rules, self, view } = this.#parts
@@ -209,8 +229,13 @@ export class WantedMachines {
     )
       await sleep(clock, RETRY_MS, closing)
     for (let waitedMs = 0; waitedMs < PEERS_MS && !haveAnswered(); waitedMs += RETRY_MS) await sleep(clock, RETRY_MS, closing)
+    // Those that have answered may have told of further hosts.
     if (group === undefined) this.#unheard = view.machineHosts().filter((node) => others.includes(node))
+    this.#silentHosts()
     this.#isInformed = true
+    view.wake()
     for (const machine of this.#machines.values()) machine.review()
   }
 }
+
+const versionOf = ({ generation, identity }: Pick<DiskRecord, 'generation' | 'identity'>): string => `${identity} ${generation}`

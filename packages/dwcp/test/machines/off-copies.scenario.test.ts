@@ -1,6 +1,6 @@
 // The copies of a durable machine that is off, and each path that could cost the last of them.
 import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, utimesSync } from 'node:fs'
 import { cp, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -115,6 +115,14 @@ describe.skipIf(host.problem !== undefined)('a durable machine that is off', { t
     expect(await findings(a.node, 'vm')).toEqual([])
     await qemuImg('snapshot', '-d', 'mine', a.disk)
     await qemuImg('resize', '--shrink', a.disk, '4M')
+
+    // A file that somebody keeps touching cannot be checked.
+    let seconds = 0
+    let touching = setImmediate(function touch() {
+      utimesSync(a.disk, 0, ++seconds)
+      touching = setImmediate(touch)
+    })
+    await expect(start(a).finally(() => clearImmediate(touching))).rejects.toThrow(/could not be checked.*--force-disks/)
 
     // No check has run since this change, and the start finds it.
     await damage(a, 'changed', true)

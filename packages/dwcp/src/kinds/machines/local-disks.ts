@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { OwnedMap } from '@dwcp/ass'
-import { Deferred, disposable, SerialQueue, withoutUndefined } from '@dwcp/base'
+import { Deferred, disposable, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
 import type { PageCodec } from '@dwcp/hde'
 import {
   type ArchiveOptions,
@@ -179,15 +179,19 @@ export class LocalDisks implements AsyncDisposable {
     return verdict && { ...verdict, fault: damage ?? verdict.fault }
   }
 
-  /** Reads the files that somebody has touched since their last check, so that a start does not overtake the next one. */
+  /** Reads the files that somebody has touched since their last check, so that a start does not overtake the next one. @throws `ERR_CORE_DISKS` */
   async verifyTouched(workload: WorkloadId): Promise<void> {
     if (!this.isResting(workload)) return
-    const { closing: signal, logger } = this.#parts
+    const { closing: signal } = this.#parts
     const pace = async (): Promise<void> => signal.throwIfAborted()
-    // A check that cannot be made, as on a full disk, does not keep the workload off.
-    await this.verify(workload, { depth: 'files', isOrdered: true, round: {}, pace, canAsk: () => false, signal }).catch((error: unknown) =>
-      logger.warn({ workload, error }, 'the disks could not be checked before their start'),
-    )
+    try {
+      await this.verify(workload, { depth: 'files', isOrdered: true, round: {}, pace, canAsk: () => false, signal })
+    } catch (cause) {
+      signal.throwIfAborted()
+      const advice = 'Mend that and try again, or start it with --force-disks'
+      const message = `the disks of ${workload} could not be checked before their start: ${messageOf(cause)}. ${advice}`
+      throw new DwcpError('ERR_CORE_DISKS', message, { cause, details: { workload } })
+    }
   }
 
   /** Changes the note. Calls for one workload must not overlap. @returns false if this node has nothing of it */

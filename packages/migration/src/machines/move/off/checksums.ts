@@ -64,6 +64,8 @@ export async function verifyAtRest(site: MachineSite, id: WorkloadId, check: Cop
     if (rest === undefined || site.isInUse(id)) throw machineError('ERR_MACHINE_STATE', 'its disks are in use, or their record is gone')
     return { paths, stamps, rest }
   }
+  // A start is refused if its check fails, so it makes none where there is nothing to find.
+  if (check.depth === 'files' && check.isOrdered && !(await isTouched(files))) return {}
   const before = await look()
   const former = await readChecksums(files)
   // Only a reading of all bytes can say that damage is over.
@@ -88,6 +90,15 @@ export async function verifyAtRest(site: MachineSite, id: WorkloadId, check: Cop
   if ((isWhole || damage !== undefined) && JSON.stringify(next) !== JSON.stringify(former))
     await replaceFile(join(files.directory, FILE), (file) => file.writeFile(JSON.stringify(next)))
   return { fault: damage, verifiedMs: isWhole && check.depth === 'bytes' ? Date.now() : undefined }
+}
+
+/** Whether the disks have checksums, and have been found bad or have changed since. */
+async function isTouched(files: MachineFiles): Promise<boolean> {
+  const former = await readChecksums(files)
+  if (former === undefined) return false
+  const stamps = await Promise.all((await files.definedDisks()).map((path) => stampOf(path).catch(() => undefined)))
+  const isSame = ({ stamp }: Sums, index: number): boolean => stamps[index] !== undefined && isSameStamp(stamp, stamps[index])
+  return former.damage !== undefined || !former.disks.every(isSame)
 }
 
 /** Names one time of rest. In each version, a boot changes the run, and a move or a restore changes the lineage or the run. */

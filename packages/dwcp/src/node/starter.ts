@@ -187,7 +187,8 @@ export class Starter {
   /** A new start would pass for the lost workload, and its last copy would be deleted as a leftover. */
   async #requireNotLost({ fields, hasDisks, isOff, workload }: Launch, signal: AbortSignal | undefined): Promise<void> {
     const { closing, disks, ownership, rules, statuses } = this.#parts
-    if (isOff || fields['isCheckpoint'] === true) return
+    if (isOff) return
+    if (fields['isCheckpoint'] === true) return this.#requireNoLeftover(workload)
     // The choice of disks decides about a machine that has had some, and knows the orders that give them up.
     if (hasDisks && (fields['useDisks'] !== undefined || rules.hadDisks(workload) || disks.heardOf(workload).all.length > 0)) return
     const isLost = (): boolean => statuses.lost(workload).length > 0
@@ -199,6 +200,15 @@ export class Starter {
     const ways = `resume from a copy that is left (dwcp revive ${workload}), restore it, or give it up (dwcp end ${workload}) and start it again`
     const message = `${workload} is lost, and this start would leave it empty: ${rules.describeLoss(workload) ?? ways}`
     throw new DwcpError('ERR_CORE_WORKLOAD_LOST', message, { details: { workload, status: 'lost' } })
+  }
+
+  /** A restore deletes this node's copy before it has its own, and may still fail. So it goes to another node. */
+  #requireNoLeftover(workload: WorkloadId): void {
+    const { keepers, stores } = this.#parts.durable.current ?? {}
+    const { content, damage } = stores?.get(workload) ?? {}
+    if (!keepers?.isLeftOver(workload) || content === undefined || damage !== undefined) return
+    const ways = `resume from it (dwcp revive ${workload}), or give it up first (dwcp end ${workload})`
+    throw noRoom(workload, { [this.#self]: `a restore would overwrite the copy that is left there: ${ways}` })
   }
 
   async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {

@@ -1,6 +1,7 @@
 // Real nodes and files. The cases that need exact timing are in keepers.test.ts of @dwcp/sim.
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { codeOf } from '@dwcp/base'
 import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
@@ -81,6 +82,10 @@ test('bury and remove name what they would lose, and do it only by force', async
   // It has no spec, and its last copy stays all the same, until an order gives it up.
   const notice = expect.stringContaining('deletes the copy that is left on c')
   await eventually(async () => expect(await a.operations.call('losses', { workload: 'ledger', step: 'end' })).toEqual({ notice }))
+  const image = { lengthBytes: 8, stream: () => Readable.from([new Uint8Array(8)]) }
+  const restoring = back.run({ kind: 'wasm', isCheckpoint: true, image }, { id: 'ledger', durable: true, on: 'c' })
+  await expect(restoring).rejects.toMatchObject({ code: 'ERR_CORE_NO_ROOM', message: expect.stringContaining('dwcp revive ledger') })
+  expect((await listCopies(back)).copies).toMatchObject([{ node: 'c', role: 'spare' }])
   await a.fleet.end('ledger')
   await eventually(async () => {
     const { copies } = await listCopies(a)

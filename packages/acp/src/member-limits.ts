@@ -36,7 +36,11 @@ function whyNotInStore(
   { command, roles }: { readonly command: Command; readonly roles: readonly string[] },
   limits: MemberLimits,
 ): string | undefined {
-  if (['grant', 'renew', 'revoke', 'tick'].includes(command.kind)) return undefined
+  if (['grant', 'renew', 'tick'].includes(command.kind)) return undefined
+  const role = roles.find((one) => !limits.roles.includes(one))
+  const whyNotWithRoles = role === undefined ? undefined : `write with the role ${role}, which it lacks`
+  // The end of a lease deletes its keys, which the store allows by the roles of the command.
+  if (command.kind === 'revoke') return whyNotWithRoles
   // A part does not show which keys its command writes.
   if (command.kind === 'part') return 'write so much at once'
   if (command.kind !== 'transaction') return `${command.kind} the store`
@@ -46,6 +50,5 @@ function whyNotInStore(
     .filter((span) => !isOpen(span))
   const closed = limits.closedPrefixes.find((prefix) => written.some((span) => overlap(spanOf({ prefix }), span)))
   if (closed !== undefined) return `write under ${closed}`
-  const role = roles.find((one) => !limits.roles.includes(one))
-  return role !== undefined && written.length > 0 ? `write with the role ${role}, which it lacks` : undefined
+  return written.length > 0 ? whyNotWithRoles : undefined
 }

@@ -50,6 +50,8 @@ test.each<readonly [Command, string[], string | undefined]>([
   [write([put('own/marks/w')]), ['admin'], undefined],
   [{ kind: 'grant', ttlMs: 1000 }, [], undefined],
   [write([put('colour')]), ['admin'], 'write with the role admin, which it lacks'],
+  [{ kind: 'revoke', lease: 1 }, ['web'], undefined],
+  [{ kind: 'revoke', lease: 1 }, ['admin'], 'write with the role admin, which it lacks'],
   [write([], [put('own/token')]), [], 'write under own/'],
   [write([{ kind: 'delete', selection: { prefix: '' } }]), [], 'write under own/'],
   [write([{ kind: 'delete', selection: { from: 'own/marks/' } }]), [], 'write under own/'],

@@ -124,14 +124,15 @@ export class Rights {
   }
 
   #whyNot({ domain, nodeId, roles }: Principal, right: Right | 'relay'): string | undefined {
-    const { hasTrustStore, isExcluded, isInOtherFleet, restrictions } = this.#parts
+    const { hasTrustStore, isExcluded, isInOtherFleet, restrictions, self } = this.#parts
     if (right === 'administer') return 'is not its own user'
     if (right === 'view' || right === 'deploy' || right === 'relay') {
       if (isExcluded(nodeId)) return 'is excluded'
       if (isInOtherFleet(nodeId)) return 'is in another fleet'
     }
     const holders = right === 'view' ? undefined : restrictions?.[right]
-    const needsGrant = hasTrustStore && holders === undefined && (right === 'request' || right === 'send')
+    // A caller with this node's own name has its key, and so is its user.
+    const needsGrant = hasTrustStore && nodeId !== self && holders === undefined && (right === 'request' || right === 'send')
     if (needsGrant && domain !== 'trusted' && !roles.includes(right)) return `is not in the trusted domain: admit it with --role ${right}`
     if (holders === 'nobody') return `lacks the right "${right}", as all peers do`
     if ((holders === 'trusted' || (right === 'deploy' && hasTrustStore)) && domain !== 'trusted') return 'is not in the trusted domain'

@@ -34,6 +34,7 @@ test('an untrusted peer sends requests and workloads only with the role of that 
   for (const id of ['guest', 'guest-send']) await expect(request(id, 'op')).rejects.toThrow('admit it with --role request')
   await request('guest-request', 'op')
   await request('guest', 'open')
+  await request('guest', 'guest')
   await node('guest').request('of-guest', count)
 
   for (const id of ['guest', 'guest-request']) await expect(node(id).migrate(`of-${id}`, 'op')).rejects.toThrow('admit it with --role send')

@@ -18,6 +18,7 @@ import { machineError } from '../errors.js'
 import { stampOf } from '../file-content.js'
 import { runTool } from '../host.js'
 import type { MachineSite } from '../machine-site.js'
+import { requireWholeDisks } from '../primary/whole-disks.js'
 import { livingPid } from '../qemu-process.js'
 import { ArchiveReader, type Batch, reportOf, writeArchive } from './archive-format.js'
 import { readPieces } from './disk-pieces.js'
@@ -54,6 +55,7 @@ export class MachineArchives implements ArchiveStore {
       return Promise.all(paths.map(stampOf))
     }
     const stamps = await look()
+    await requireWholeDisks(files, paths)
     const head = { ...(await describeMachine(files, { id, definition, use }, await Promise.all(paths.map(inspectDisk)))), isOff: true }
     const writing = { threads: 0, signal }
     async function* batches(): AsyncGenerator<Batch> {

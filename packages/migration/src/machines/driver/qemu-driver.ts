@@ -23,6 +23,7 @@ import { Arrival } from '../move/off/arrival.js'
 import { MachineDisks } from '../move/off/machine-disks.js'
 import { OffMachine } from '../move/off/off-machine.js'
 import { removeLinks } from '../primary/linked-disks.js'
+import { requireWholeDisks } from '../primary/whole-disks.js'
 import { QemuProcess } from '../qemu-process.js'
 import { planDurability, prepareDurability, requireReplicatedDrives } from '../replica/durable-start.js'
 import { machineDurability } from '../replica/machine-durability.js'
@@ -123,6 +124,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   if (!isNew) await requireClearDisks(files, record.definition)
   let qemu: QemuProcess | undefined
   try {
+    if (!isNew && !isForced) await requireWholeDisks(files, files.disksOf(record.definition))
     await files.create()
     await prepareDurability(files, record.definition, spec)
     // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.

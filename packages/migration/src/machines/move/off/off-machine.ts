@@ -22,6 +22,7 @@ import { type FileStamp, isSameStamp, stampOf } from '../../file-content.js'
 import { withConsole } from '../../guest/console-transfer.js'
 import type { MachineFiles } from '../../machine-files.js'
 import type { MachineSite } from '../../machine-site.js'
+import { requireWholeDisks } from '../../primary/whole-disks.js'
 import { KIND } from '../../running/machine.js'
 import { PAGE_BYTES, regionOf } from '../../stream/stream-format.js'
 import { createTransferDigest } from '../../stream/transfer-digest.js'
@@ -85,6 +86,7 @@ export class OffMachine implements HostedWorkload {
     if (detached.length > 0) throw cannotMove(id, detached.join('; '))
     await requireFormerDisks(this.#files, id, definition)
     await requireSameBases(this.#files, definition)
+    await requireWholeDisks(this.#files, this.#files.disksOf(definition))
     const { carried, media } = await findDrives(this.#files, id, launch)
     const files: Cargo['files'][number][] = []
     let pages = 0

@@ -86,6 +86,30 @@ test("a deleted tenant's name goes to no other, and only its restore brings it b
   expect(await a.control.apply([{ ...SHOP, quota: { workloads: 3 } }])).toMatchObject({ changes: [{ change: 'changed' }] })
 })
 
+test('a deleted tenant comes back without the secrets that were taken from it', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const { control, node } = a
+  const [workload, to] = ['shop/till', join(members.home, 'backups')]
+  await control.apply([SHOP])
+  await node.env.setSecrets(workload, { KEPT: 'kept', DELETED: 'deleted', REPLACED: 'replaced' })
+  const program = await buildProgram(new URL('till.ts', import.meta.url))
+  await control.apply([{ kind: 'workload', name: workload, program }], { wait: true })
+  const secrets = (): Promise<object> => node.program<Till>(workload).secrets()
+  expect(await secrets()).toHaveProperty('DELETED')
+  await backup(a, 'run', { to, tenant: 'shop' })
+  await node.operations.call('secret.delete', { workload, names: ['DELETED'] })
+  await node.env.setSecrets(workload, { REPLACED: 'anew' })
+  await control.delete(workload, { wait: true })
+  await control.delete('shop', { kind: 'tenant' })
+  expect(await valueOf(a, `dwcp/secrets/${workload}`)).not.toContain('sealed')
+
+  await backup(a, 'restore-in-place', { from: to, tenant: 'shop' })
+  expect(await secrets()).toEqual({ KEPT: 'kept' })
+  await node.operations.call('secret.delete', { workload, names: ['KEPT'] })
+  expect(await secrets()).toEqual({})
+})
+
 test('a restore of the store brings back no token, peer, secret, tenant or workload that has gone', LONG, async () => {
   const members = new Members('a')
   const a = await members.start('a')

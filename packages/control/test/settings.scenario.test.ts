@@ -142,7 +142,9 @@ test('a secret is in no spec, log, audit record, answer or program of another te
 
   await control.delete('bank/app', { wait: true })
   await call('spec.delete', { kind: 'tenant', name: 'bank' })
-  expect(await store.get(`${SECRETS_PREFIX}bank/app`)).toBeUndefined()
+  expect(JSON.parse(Buffer.from((await store.get(`${SECRETS_PREFIX}bank/app`))?.value ?? '').toString())).toEqual({
+    KEY: { setMs: expect.any(Number) },
+  })
 })
 
 test('the key of the secrets enters a backup only under its passphrase', LONG, async () => {

@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { NO_RECORD, RecordSchema, stepsFor } from '../store/hand-over-record.js'
-import { DELETED_TENANTS, some } from '../store/leftovers.js'
+import { DELETED_TENANTS, secretTimesIn, some } from '../store/leftovers.js'
 import { LIVE, parseJson } from '../store/store.js'
 import { type Manifest, workloadsIn } from './manifest.js'
 import { lastingEntries } from './stored-keys.js'
@@ -24,7 +24,6 @@ export interface SinceBackup {
 const TOKENS = 'dwcp/tokens/'
 const PEERS = `${LIVE}specs/peer/`
 const HAND_OVERS = `${LIVE}handovers/`
-const SecretTimes = v.fallback(v.record(v.string(), v.looseObject({ setMs: v.number() })), {})
 
 export const askForRights = (id: string, holders: string): string =>
   `the backup ${id} admits ${holders}, and cannot know what was revoked since: give --rights drop to admit none of them, or --rights restore`
@@ -99,8 +98,8 @@ export async function withdrawSecrets(
   copy: string,
   signal: AbortSignal,
 ): Promise<TransactionStep[]> {
-  const read = async (name: string): Promise<v.InferOutput<typeof SecretTimes>> =>
-    v.parse(SecretTimes, parseJson((await store.use(signal, (kv, options) => kv.get(SECRETS_PREFIX + name, options)))?.value))
+  const read = async (name: string): Promise<ReturnType<typeof secretTimesIn>> =>
+    secretTimesIn((await store.use(signal, (kv, options) => kv.get(SECRETS_PREFIX + name, options)))?.value)
   const marks = new Map<string, { readonly setMs: number }>()
   for (const owner of new Set([programOfShard(original), contents.declared.get(original)?.spec.name ?? original]))
     for (const [name, { setMs }] of Object.entries(await read(owner)))

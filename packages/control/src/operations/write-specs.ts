@@ -18,7 +18,7 @@ import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/s
 import { digestOfSpec, specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
 import { checkImages, takeImages } from '../store/image-copies.js'
-import { leftoversOf, some, whatStays } from '../store/leftovers.js'
+import { eraseSecrets, leftoversOf, some, whatStays } from '../store/leftovers.js'
 import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
@@ -181,6 +181,7 @@ export async function deleteSpec(parts: Parts, order: DeleteOrder, call: Operati
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
     if (inUse !== undefined) throw refusal([`the tenant ${name} still has ${inUse}: delete that first`])
     if (isDry) return deletion
+    if (kind === 'tenant' && !(await eraseSecrets(store, name, unchanged, signal))) continue
     const key = specKey({ kind, name })
     const step =
       kind === 'workload' && spec !== undefined

@@ -1,17 +1,18 @@
 // What goes with a deleted spec, and what stays.
 import { programOfShard, SECRETS_PREFIX } from '@dwcp/core'
-import type { TransactionStep } from '@dwcp/core/consensus'
+import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { isMachine } from '../specs/image-specs.js'
 import { namesOf, type SpecName } from '../specs/spec.js'
 import { outcomeKey } from './backup-outcomes.js'
 import type { Contents } from './contents.js'
-import { deleteLive, putLive, type Store } from './store.js'
+import { deleteLive, isAtRevision, parseJson, putLive, type Store } from './store.js'
 import { counterKey } from './store-quota.js'
 import { deleteProgramsOf } from './stored-programs.js'
 
 /** What the member that rents machines notes of each. */
 const Rented = v.object({ pool: v.string() })
+const SecretTimes = v.fallback(v.record(v.string(), v.looseObject({ setMs: v.number() })), {})
 
 /** Below this, each copy that was restored under another name has its originals, until it ends. The nodes read it for its effects. */
 export const COPIES = 'copies/'
@@ -24,14 +25,28 @@ export function leftoversOf({ kind, name }: SpecName): readonly TransactionStep[
   if (kind !== 'tenant') return []
   const outcomes = [deleteLive(outcomeKey('backup', name)), deleteLive(outcomeKey('drill', name))]
   const tombstone = putLive(DELETED_TENANTS + name, {})
-  return [
-    tombstone,
-    ...outcomes,
-    { delete: counterKey(name) },
-    { delete: { prefix: `${SECRETS_PREFIX}${name}/` } },
-    ...deleteProgramsOf(name),
-  ]
+  return [tombstone, ...outcomes, { delete: counterKey(name) }, ...deleteProgramsOf(name)]
 }
+
+/**
+ * Deletes the values of a tenant's secrets. Their names and times stay, so that a class from a backup drops those that were deleted or
+ * replaced since.
+ *
+ * @returns false if another change has come first
+ */
+export async function eraseSecrets(store: Store, tenant: string, unchanged: Condition, signal: AbortSignal): Promise<boolean> {
+  for (const { key, revision, value } of (await store.readAll(`${SECRETS_PREFIX}${tenant}/`, signal)).entries) {
+    const marks = Object.entries(secretTimesIn(value)).map(([name, { setMs }]) => [name, { setMs }] as const)
+    const step = { put: key, value: JSON.stringify(Object.fromEntries(marks)) }
+    const conditions = [unchanged, isAtRevision(key, revision)]
+    if (!(await store.use(signal, (kv, options) => kv.txn([step], { ...options, if: conditions }))).succeeded) return false
+  }
+  return true
+}
+
+/** Reads the stored secrets of a workload. One without `sealed` was deleted. */
+export const secretTimesIn = (value: Uint8Array | undefined): Readonly<Record<string, { readonly setMs: number }>> =>
+  v.parse(SecretTimes, parseJson(value))
 
 /** Says what the deletion of a spec does not reach. */
 export function whatStays(

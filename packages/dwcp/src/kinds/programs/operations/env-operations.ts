@@ -268,9 +268,10 @@ async function changeSecrets(
 /** Has each name that any of the workloads has. */
 function reportOf(answers: readonly Answer[], stored: SealedSecrets): EnvReport {
   const running = answers.flatMap((one) => ('error' in one ? [] : [one]))
+  // The class comes last, since a restored one keeps a secret that the store has marked as deleted with the very same time.
   const times = [
-    ...running.flatMap(({ secrets }) => Object.entries(secrets)),
     ...Object.entries(stored).map(([name, one]) => [name, { ...one, isDeleted: !one.sealed }] as const),
+    ...running.flatMap(({ secrets }) => Object.entries(secrets)),
   ]
   const newest = new Map(times.toSorted(([, one], [, other]) => one.setMs - other.setMs))
   const entries: readonly EnvEntry[] = [

@@ -82,6 +82,7 @@ test("a deleted tenant's name goes to no other, and only its restore brings it b
   // As version 3.4.0 leaves it.
   await (await a.control.store).delete('dwcp/control/live/deleted-tenants/shop')
   await expect(a.control.apply([SHOP])).rejects.toThrow('a tenant shop was deleted')
+  await expect(backup(a, 'restore-in-place', { tenant: 'shop' })).rejects.toThrow(`--from. Those of the whole cluster are in ${to}`)
   await backup(a, 'restore-in-place', { from: to, tenant: 'shop' })
   expect(await a.control.apply([{ ...SHOP, quota: { workloads: 3 } }])).toMatchObject({ changes: [{ change: 'changed' }] })
 })

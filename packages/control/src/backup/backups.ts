@@ -396,8 +396,11 @@ export class Backups {
     const named = at !== undefined && [last?.time, last?.damage?.next].includes(at) ? last?.place : undefined
     const nameOf = (to: string): string => new Place(to, { work: this.#parts.node.backups.directory, signal }).name
     const place = named === undefined ? usual : (this.#specs().find(({ to }) => nameOf(to) === named)?.to ?? named)
-    if (place === undefined) throw backupError('this cluster has taken no backup: say where they are with --from')
-    return place
+    if (place !== undefined) return place
+    // The cluster's backup is not taken unasked, since a deleted tenant may have newer ones of its own.
+    const whole = tenant === undefined ? undefined : lastOutcome(store, 'backup')?.written?.place
+    const what = tenant === undefined ? 'has taken no backup' : `knows of no backups of the tenant ${tenant} alone`
+    throw backupError(`this cluster ${what}: say where they are with --from${whole ? `. Those of the whole cluster are in ${whole}` : ''}`)
   }
 
   async #onlySpec(tenant: string | undefined, signal: AbortSignal): Promise<BackupSpec | undefined> {

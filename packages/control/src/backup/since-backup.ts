@@ -85,7 +85,7 @@ export function whyNameIsGone({ node }: Parts, name: string): string | undefined
 export function requireTenantOf({ contents, store }: Parts, name: string): void {
   const tenant = name.slice(0, Math.max(name.indexOf('/'), 0))
   if (store.get(DELETED_TENANTS + tenant) !== undefined && contents.rules.tenant(tenant) === undefined)
-    throw backupError(`the tenant ${tenant} was deleted: restore it with --tenant ${tenant} --in-place`)
+    throw backupError(`the tenant ${tenant} was deleted: restore it with --tenant ${tenant} --in-place --from PLACE`)
 }
 
 /**

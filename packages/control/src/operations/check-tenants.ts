@@ -37,7 +37,7 @@ export async function checkTenants(
   const added = specs.flatMap(({ kind, name }) => (kind === 'tenant' && !rules.tenant(name) ? [name] : []))
   for (const name of isRestored ? [] : await deletedAmong(parts, added, call.signal))
     mistakes.add(
-      `a tenant ${name} was deleted, and a new one would read its old keys, logs and records: choose another name, or bring it back with dwcp backup restore --tenant ${name} --in-place`,
+      `a tenant ${name} was deleted, and a new one would read its old keys, logs and records: choose another name, or bring it back with dwcp backup restore --tenant ${name} --in-place --from PLACE`,
     )
   for (const spec of specs) {
     if (spec.kind !== 'tenant') continue

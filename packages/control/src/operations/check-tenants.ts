@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { allowedHosts, type OperationCall } from '@dwcp/core'
+import { allowedHosts, type OperationCall, SECRETS_PREFIX } from '@dwcp/core'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
@@ -8,7 +8,7 @@ import { refusal } from '../specs/check-specs.js'
 import type { Spec, TenantSpec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
 import { specKey } from '../store/contents.js'
-import { DELETED_TENANTS } from '../store/leftovers.js'
+import { DELETED_TENANTS, secretTimesIn } from '../store/leftovers.js'
 import { whyOverQuota } from '../tenants/quota.js'
 
 /** The store uses these prefixes itself. */
@@ -41,7 +41,9 @@ export async function checkTenants(
     )
   for (const spec of specs) {
     if (spec.kind !== 'tenant') continue
-    const inUse = rules.tenant(spec.name) ? undefined : await nameInUse(parts, spec.name, call.signal)
+    const isNew = added.includes(spec.name)
+    let inUse = isNew ? await nameInUse(parts, spec.name, call.signal) : undefined
+    if (isNew && !isRestored) inUse ??= await leftUnder(parts, spec.name, call.signal)
     mistakes.add(inUse ? `the tenant ${spec.name} cannot be declared, since it would own ${inUse}` : mistakeInTenant(spec, tenants))
   }
   for (const workload of planned.values()) if (applied.has(specKey(workload.spec))) mistakes.add(mistakeIn(workload))
@@ -81,6 +83,17 @@ export async function nameInUse({ contents, node, quota }: Parts, tenant: string
   if (!node.operations.list().some(({ name }) => name === 'token.list')) return undefined
   const token = v.parse(Tokens, await node.operations.call('token.list', {}, { signal })).tokens.find((one) => one.tenant === tenant)
   return token && `the token ${token.name}`
+}
+
+/** Names one thing that has outlasted its workload, or waits for one, and that a new tenant of this name could read. */
+async function leftUnder({ node, store }: Parts, tenant: string, signal: AbortSignal): Promise<string | undefined> {
+  const prefix = `${tenant}/`
+  const ended = (await node.ownership.grants()).map(({ workload }) => workload)
+  const former = [...ended, ...node.backups.machines.list().map(({ id }) => id)].find((name) => name.startsWith(prefix))
+  if (former !== undefined) return `the logs, records and disks that the workload ${former} has left: choose another name`
+  const { entries } = await store.readAll(SECRETS_PREFIX + prefix, signal)
+  const entry = entries.find(({ value }) => Object.values(secretTimesIn(value)).some((secret) => 'sealed' in secret))
+  return entry && `the secrets of ${entry.key.slice(SECRETS_PREFIX.length)}: delete them, and set those of the tenant once it is declared`
 }
 
 function mistakeInTenant({ allowFetch = [], machines = [], name }: TenantSpec, tenants: readonly TenantSpec[]): string | undefined {

@@ -57,6 +57,8 @@ export interface ArchiveRestoreOptions {
   }
   /** Makes it a clone, with an identity of its own for its guest. It gets these `ports`, or else some that none of the `others` has. */
   readonly clone?: { readonly ports?: readonly string[] | undefined; readonly others: readonly Pick<WorkloadDisks, 'fields'>[] } | undefined
+  /** The archived workload as the fleet has it now. The restored one gets its ports and hosts, so that no right comes back. */
+  readonly original?: Pick<WorkloadDisks, 'fields'> | undefined
   /** Whether it is only a drill, which reads back what it writes. @defaultValue false */
   readonly isTrial?: boolean
   readonly signal: AbortSignal

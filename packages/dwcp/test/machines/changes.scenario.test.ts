@@ -1,4 +1,5 @@
 // The options that a machine without a file is given while it is on.
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
@@ -45,6 +46,26 @@ test('data for cloud-init changes nothing before the next start', OPTIONS, async
   await change(a, {})
   const [identity, marker] = await seedOn(a)
   expect([identity === first[0], marker]).toEqual([false, 'marker-three'])
+})
+
+test('a snapshot brings back no port and no host that was taken away', OPTIONS, async () => {
+  const [former, later] = [await reservePort(), await reservePort()]
+  const site = await openSite('a', { node: { allowFetch: ['a.test', 'b.test'] } })
+  const a = await running({ ports: [`${former}:80`], allow: ['a.test:443'] }, site)
+  const call = (verb: string, args?: object): Promise<unknown> =>
+    a.node.operations.call(`snapshot.${verb}`, { workload: 'vm', name: 'then', ...args })
+  const recorded = async (id: string): Promise<unknown> =>
+    JSON.parse(await readFile(join(a.directory, '..', hash('sha256', id).slice(0, 16), 'machine.json'), 'utf8')).definition
+  await call('take')
+  const network = { ports: [`${later}:81`], allow: ['b.test:443'] }
+  await change(a, network)
+  // The first time, the change is still waiting.
+  for (const _ of [1, 2]) {
+    await call('restore')
+    expect(await recorded('vm')).toMatchObject(network)
+  }
+  await call('clone', { as: 'twin' })
+  expect(await recorded('twin')).toMatchObject({ ports: [expect.stringMatching(/:81$/)], allow: network.allow })
 })
 
 test('a machine without data has a drive for cloud-init, keeps its identity, and takes data while it runs', OPTIONS, async () => {

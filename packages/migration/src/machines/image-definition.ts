@@ -61,6 +61,14 @@ export function imageName(options: object): string {
   return PREFIX + pairs.join(',').replaceAll(/\s/g, '')
 }
 
+/** A name of {@link imageName} with other ports and hosts. */
+export function imageNameWith(name: string, { allow = [], ports = [] }: Pick<MachineDefinition, 'allow' | 'ports'>): string {
+  const { rest, volumes } = splitVolumes(name.slice(PREFIX.length))
+  const [memory, cpus, disk, ...others] = rest.split(',').filter((pair) => !/^(port|allow)=/.test(pair))
+  const pairs = [memory, cpus, disk, ...ports.map((port) => `port=${port}`), ...others, ...allow.map((entry) => `allow=${entry}`)]
+  return PREFIX + pairs.join(',') + volumesText(volumes)
+}
+
 /** When the command is started again, by the name of the machine's definition. */
 export const restartOf = (name: string): string => /,restart=([^,]*)/.exec(name)?.[1] ?? 'no'
 

@@ -53,7 +53,8 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       const { turnOff, ...wanted } = inPlace ?? {}
       const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...wanted })
       const clone = original !== workload && disks.heardOf(original).all.length > 0 ? { others: disks.newest() } : undefined
-      const notes = await store.restore(workload, archives, { replaces, signal, clone, ...(inPlace && { inPlace: { noteFor, turnOff } }) })
+      const options = { replaces, signal, clone, original: disks.newest().find(({ id }) => id === original) }
+      const notes = await store.restore(workload, archives, { ...options, ...(inPlace && { inPlace: { noteFor, turnOff } }) })
       await disks.local.read(workload)
       return notes
     },

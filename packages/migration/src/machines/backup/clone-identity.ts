@@ -7,7 +7,7 @@ import { BUILT_IN_BYTES } from '../definition.js'
 import { ENTRY_BYTES, SECTOR_BYTES } from '../disks/fat-volume.js'
 import { serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
-import { isImageName } from '../image-definition.js'
+import { imageNameWith, isImageName } from '../image-definition.js'
 import { inlineName, isInlineName, readInlineName } from '../inline-definition.js'
 import type { MachineSite } from '../machine-site.js'
 import { hostnameOf, PORT_FORMS, parsePort } from '../network/addresses.js'
@@ -23,7 +23,7 @@ export async function nameOfClone(
   name: string,
   { others, ports: given }: NonNullable<ArchiveRestoreOptions['clone']>,
 ): Promise<string> {
-  const { file, ports: former } = await site.read(name)
+  const { allow = [], file, ports: former } = await site.read(name)
   const wrong = given?.find((port) => parsePort(port) === undefined)
   if (wrong !== undefined) throw machineError('ERR_MACHINE_DEFINITION', `${JSON.stringify(wrong)} is not ${PORT_FORMS}`)
   if (former === undefined && given?.length)
@@ -35,9 +35,7 @@ export async function nameOfClone(
   const ports = given?.length ? given : await freePortsFor(former ?? [], reserved)
   if (String(ports) === String(former ?? [])) return name
   if (isInlineName(name)) return inlineName({ ...readInlineName(name), ports })
-  if (!isImageName(name)) return withOwnPorts(name, ports)
-  const pairs = ports.map((port) => `,port=${port}`).join('')
-  return name.replace(/(,disk=[^,]*)(,port=[^,]*)*/, (_, disk: string) => disk + pairs)
+  return isImageName(name) ? imageNameWith(name, { allow, ports }) : withOwnPorts(name, ports)
 }
 
 /** Gives the seed of a clone a new `instance-id`, so that cloud-init makes new keys for it, and the name of the clone as its host name. */

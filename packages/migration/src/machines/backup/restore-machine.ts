@@ -15,8 +15,10 @@ import { asFlat } from '../durable-definition.js'
 import { machineError, namingFullDisk } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
 import { runTool } from '../host.js'
+import { imageNameWith } from '../image-definition.js'
+import { inlineName, isInlineName, readInlineName } from '../inline-definition.js'
 import type { MachineFiles } from '../machine-files.js'
-import type { MachineSite } from '../machine-site.js'
+import { hasNoFile, type MachineSite } from '../machine-site.js'
 import { withSizes } from '../recorded-settings.js'
 import { copyPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader } from './archive-format.js'
@@ -66,7 +68,7 @@ export async function restoreMachine(
     ([path, copy]) => `${path} ${existsSync(path) ? 'differs and stays as it is' : 'is missing'}, so that of the backup is in ${copy}`,
   )
   // A trial needs no definition that suits this host.
-  const definition = options.isTrial ? undefined : await definitionFor(archive.head, site, clone)
+  let definition = options.isTrial ? undefined : await definitionFor(archive.head, site, own, options)
   if (clone && definition?.ports?.length) notes.push(`the ports of ${id} are ${definition.ports.join(', ')}`)
   const requireBoot = async (): Promise<void> => {
     if (turnOff && definition)
@@ -113,6 +115,8 @@ export async function restoreMachine(
       await turnOff()
       taken = await site.claimSoon(id)
       if (inPlace?.takeOver) present = await presentOf(own, id)
+      // A port may have been taken away while the disks were written.
+      definition &&= await definitionFor(archive.head, site, own, options)
     }
     const note = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
     const lineage = { id, ...nextGeneration(present?.lineage, replaces), ...withoutUndefined({ note }) }
@@ -147,13 +151,21 @@ async function presentOf(files: MachineFiles, id: WorkloadId): Promise<Present> 
   return { lineage, durable: record?.definition.durable }
 }
 
-/** This node's definition, with what the machine had from its start. */
+/** This node's definition, with what the machine had from its start. Its ports and hosts are rights, so it keeps its present ones. */
 async function definitionFor(
   { durable, isFlat, machine }: ArchiveHead,
   site: MachineSite,
-  clone: ArchiveRestoreOptions['clone'],
+  own: MachineFiles,
+  { clone, inPlace, original }: ArchiveRestoreOptions,
 ): Promise<MachineDefinition> {
-  const { definition } = await site.plan(clone ? await nameOfClone(site, machine, clone) : machine)
+  const lineage = inPlace && (await own.readMark()) === undefined ? await readLineage(own) : undefined
+  const now = lineage?.next ?? lineage?.machine ?? original?.fields['machine']
+  let name = machine
+  if (hasNoFile(machine) && hasNoFile(now)) {
+    const { allow = [], ports = [] } = await site.read(now)
+    name = isInlineName(machine) ? inlineName({ ...readInlineName(machine), allow, ports }) : imageNameWith(machine, { allow, ports })
+  }
+  const { definition } = await site.plan(clone ? await nameOfClone(site, name, clone) : name)
   return { ...(isFlat ? asFlat(definition) : definition), ...(durable && { durable: durableSettings(durable) }) }
 }
 

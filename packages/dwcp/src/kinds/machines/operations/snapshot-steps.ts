@@ -264,8 +264,10 @@ async function clone(order: Extract<Step, { step: 'clone' }>, work: Work): Promi
   if (holder !== undefined) throw snapshotError(as, 'name-taken', `the name ${as} is in use on ${holder}: choose another one for the clone`)
   if (context.rules.declaredOf(as) !== undefined)
     throw snapshotError(as, 'name-taken', `a spec declares ${as}: choose another name for the clone`)
+  const others = fleet.disks.newest()
+  const original = others.find(({ id }) => id === order.workload)
   const notes = await withArchive(order, { use: 'clone', ...withoutUndefined({ snapshot: name }) }, work, (archive) =>
-    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports, others: fleet.disks.newest() } }),
+    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports, others }, original }),
   )
   await fleet.disks.local.read(as)
   const failure = await boot(as, work)

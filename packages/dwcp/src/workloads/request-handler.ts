@@ -98,15 +98,15 @@ export class RequestHandler {
   async #carryOut(
     caller: Caller,
     { workload, local, owner }: { readonly workload: WorkloadId; readonly local: Answering; readonly owner: string },
-    { sequence, lane, order, payload, tenant, traceparent, named }: Call,
+    { sequence, lane, order, isRepeated, payload, tenant, traceparent, named }: Call,
   ): Promise<void> {
     const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(named ? namedLaneOwner(named.name) : owner, lane)
     const request =
       lane === OWN_LANE
-        ? { client, sequence: order, payload }
+        ? { client, sequence: order, isRepeated, payload }
         : order > 0
-          ? { client, sequence: named?.sequence ?? sequence, payload, after: order }
-          : { client, sequence: named?.sequence ?? sequence, payload }
+          ? { client, sequence: named?.sequence ?? sequence, isRepeated, payload, after: order }
+          : { client, sequence: named?.sequence ?? sequence, isRepeated, payload }
     const earlier = this.#held.waitersOf(local, client, request.sequence)
     if (earlier !== undefined) {
       earlier.push({ caller, sequence })

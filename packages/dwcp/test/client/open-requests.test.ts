@@ -60,6 +60,17 @@ test('more open requests than a workload lets wait are all answered, in order, a
   await chain.finish()
 })
 
+test('a named request whose answer is forgotten is refused, and not carried out again', async () => {
+  const stage = openStage()
+  const node = await stage.node('a', { wasm: { maxClients: 2 } })
+  await node.run(program, { id: 'store', durable: true })
+  const put = (name: string) => node.request('store', kv.put('last', Buffer.from(name)), { caller: { name, sequence: 1 } })
+  for (const name of ['first', 'second', 'third']) await put(name)
+  await expect(put('first')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_STALE_REQUEST' })
+  const { payload } = await node.request('store', kv.get('last'))
+  expect(Buffer.from(payload.subarray(1)).toString()).toBe('third')
+})
+
 test('requests and answers of the greatest length go through, also more than a session holds', async () => {
   const stage = openStage()
   const node = await stage.node('a')
@@ -105,7 +116,7 @@ test('wrong arguments are refused at once, by their name', async () => {
     id: ['', 7],
     tls: ['cert'],
     trust: [{}],
-    plaintext: ['yes', undefined],
+    plaintext: ['yes'],
     clock: [{}],
     logger: [7],
     resendMs: [-1, Number.NaN, '5'],

@@ -30,7 +30,7 @@ const WRITES_AHEAD = 4
  * The most bytes of the host state without requests and replies (globals and numbers), and of each request or reply without its
  * payload.
  */
-const HOST_STATE_BYTES = 4 << 20
+const HOST_STATE_BYTES = 8 << 20
 const REQUEST_OVERHEAD_BYTES = 1 << 10
 const MAX_DIGEST_BYTES = 256
 

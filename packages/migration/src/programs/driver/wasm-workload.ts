@@ -33,7 +33,7 @@ export interface WasmWorkload extends Workload, AsyncDisposable {
    * Sends a request to the program. A client may have one request open under its name, and one on each of its lanes
    * (`laneName`). The same `sequence` sent again gets the same answer,
    * and the program does not handle it twice. This also holds after a migration, as long as the answer is among the `maxClients` last
-   * ones.
+   * ones. After that the request is refused.
    *
    * @throws `ERR_WORKLOAD_STOPPED` (retryable: here after `resume`, or on the target), `ERR_WORKLOAD_MOVED`, `ERR_WORKLOAD_BUSY`,
    * `ERR_WORKLOAD_LIMIT`, `ERR_WORKLOAD_STALE_REQUEST`, `ERR_WORKLOAD_FINISHED`, or why the workload failed.

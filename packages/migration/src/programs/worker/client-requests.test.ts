@@ -1,7 +1,8 @@
 import { isDwcpError, KEY_LANE } from '@dwcp/interface'
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { ClientRequests, type MailboxLimits } from './client-requests.js'
+import { ClientRequests, type MailboxLimits, type MailboxState } from './client-requests.js'
+import { GENERATION_CLIENTS } from './forgotten-clients.js'
 import { decodeHostState, encodeHostState } from './host-state.js'
 import { laneName } from './lanes.js'
 
@@ -154,15 +155,20 @@ test('lanes do not push other clients out, and a request whose answer was forgot
   expect(moved.accept(onLane('a', 2))).toEqual(bytes())
 })
 
+/** Sends the requests and answers through the host state, as a move does. */
+function carried(clientRequests: ClientRequests): MailboxState {
+  const times = { nowMs: 0, sinceMs: 0, wakeMs: undefined, slices: 0, budget: 1, inputDigest: new Uint8Array(16) }
+  const rest = { begun: true, finished: false, more: false, memoryPages: 1, globals: [], seed: 1, random: [1, 2, 3, 4] } as const
+  return decodeHostState(encodeHostState({ ...times, ...rest, mailbox: clientRequests.state() }), LIMITS).mailbox
+}
+
 test('the answers beyond maxClients travel in a last field of the host state, which former versions do not read', () => {
   const clientRequests = new ClientRequests(LIMITS)
   for (let sequence = 1; sequence <= 5; sequence++) {
     clientRequests.accept(onLane('a', sequence))
     serve(clientRequests)
   }
-  const times = { nowMs: 0, sinceMs: 0, wakeMs: undefined, slices: 0, budget: 1, inputDigest: new Uint8Array(16) }
-  const rest = { begun: true, finished: false, more: false, memoryPages: 1, globals: [], seed: 1, random: [1, 2, 3, 4] } as const
-  const { mailbox } = decodeHostState(encodeHostState({ ...times, ...rest, mailbox: clientRequests.state() }), LIMITS)
+  const mailbox = carried(clientRequests)
   expect([mailbox.olderAnswers, mailbox.answers].map((list) => list?.map(({ sequence }) => sequence).join())).toEqual(['1,2', '3,4,5'])
 })
 
@@ -226,4 +232,39 @@ test('a key is refused long after its answer is forgotten, and a new one while t
     'accepted',
   ])
   expect(moved.state().usedKeys).toHaveLength(256)
+})
+
+function answerOthers(requests: ClientRequests, from: number, to: number): void {
+  for (let other = from; other < to; other++) {
+    requests.accept(onLane(`other ${other}`, 1))
+    serve(requests)
+  }
+}
+
+test('a request is not done again when all answers of its client are forgotten, also after a move', () => {
+  const first = new ClientRequests(LIMITS)
+  holdNext(first, onLane('waits', 1))
+  for (const request of [onLane('waits', 2), onLane('a', 7), ask('b', 7)]) first.accept(request)
+  serve(first)
+  answerOthers(first, 0, LIMITS.maxClients)
+  for (const requests of [new ClientRequests(LIMITS, carried(first)), first]) {
+    for (const request of [onLane('waits', 2), onLane('a', 7), ask('b', 7)])
+      expect(codeOf(() => requests.accept(request))).toBe('ERR_WORKLOAD_STALE_REQUEST')
+    for (const request of [onLane('a', 8), ask('b', 8), onLane('new', 1)])
+      expect(codeOf(() => requests.accept({ ...request, isRepeated: true }))).toBe('accepted')
+  }
+})
+
+test('a crowd of clients keeps no new one out, and a repetition that it may have left without a trace is refused', () => {
+  vi.useFakeTimers({ toFake: ['Date'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const first = new ClientRequests(LIMITS)
+  const again = (client: string) => ({ ...onLane(client, 1), isRepeated: true })
+  answerOthers(first, 0, 2 * GENERATION_CLIENTS + LIMITS.maxClients)
+  const moved = new ClientRequests(LIMITS, carried(first))
+  expect(
+    [again('other 0'), onLane(`other ${GENERATION_CLIENTS}`, 1), onLane('new', 1)].map((one) => codeOf(() => moved.accept(one))),
+  ).toEqual(['ERR_WORKLOAD_STALE_REQUEST', 'ERR_WORKLOAD_STALE_REQUEST', 'accepted'])
+  vi.setSystemTime(Date.now() + 60_000)
+  expect(codeOf(() => moved.accept(again('later')))).toBe('accepted')
 })

@@ -1,8 +1,9 @@
 import type { DwcpError } from '@dwcp/interface'
 import { type WasmErrorCode, wasmError } from '../errors.js'
 import { NODE_REQUEST_BYTE, NOTICE_CLIENT } from '../module/class-module.js'
+import { ForgottenClients, type ForgottenState } from './forgotten-clients.js'
 import { clientOfLane } from './lanes.js'
-import { type KeyBatch, UsedKeys } from './used-keys.js'
+import { isKey, type KeyBatch, UsedKeys } from './used-keys.js'
 
 /** One request of one client. `sequence` grows with each new request, and stays the same when a request is repeated. */
 export interface WorkloadRequest {
@@ -11,6 +12,8 @@ export interface WorkloadRequest {
   readonly payload: Uint8Array
   /** On a lane: the sequence of an earlier request of the same client, on any lane, that must have been accepted before this one. */
   readonly after?: number
+  /** Whether an earlier send of it may have been accepted. It is then refused if the workload can no longer tell. */
+  readonly isRepeated?: boolean
 }
 
 /** The last answer of a program to a client. */
@@ -44,6 +47,8 @@ export interface MailboxState {
   readonly held?: HeldRequests
   /** Absent until a call with an idempotency key is answered. */
   readonly usedKeys?: readonly KeyBatch[]
+  /** Absent until an answer is forgotten. */
+  readonly forgotten?: ForgottenState | undefined
 }
 
 /** The requests that the program has put aside, without their payloads. */
@@ -89,6 +94,7 @@ export class ClientRequests {
   readonly #held = new Map<number, WorkloadRequest>()
   readonly #heldClients = new Set<string>()
   readonly #usedKeys: UsedKeys
+  readonly #forgotten: ForgottenClients
   #nextTicket: number | undefined
   #open: WorkloadRequest | undefined
   #waitingBytes = 0
@@ -97,6 +103,7 @@ export class ClientRequests {
   constructor(limits: MailboxLimits, state?: MailboxState) {
     this.limits = limits
     this.#usedKeys = new UsedKeys(state?.usedKeys)
+    this.#forgotten = new ForgottenClients(state?.forgotten)
     if (state === undefined) return
     for (const answer of [...(state.olderAnswers ?? []), ...state.answers]) this.#keep(answer)
     this.#queue.push(...state.queue)
@@ -128,6 +135,8 @@ export class ClientRequests {
     }
     this.#checkOrder(request)
     this.#usedKeys.requireNew(client)
+    // An answer to this request would have replaced the earlier one of its lane.
+    if (answer === undefined && !isKey(client)) this.#checkForgotten(request)
     if (this.waiting - this.#held.size >= this.limits.maxClients) {
       throw wasmError('ERR_WORKLOAD_BUSY', `${this.waiting - this.#held.size} requests are waiting already; ask again later`, {
         maxClients: this.limits.maxClients,
@@ -271,7 +280,9 @@ export class ClientRequests {
       (this.#answeredClients > maxClients || this.#answers.size > ANSWERS_PER_CLIENT * maxClients || this.#answerBytes > maxMailboxBytes)
     ) {
       const [oldest] = this.#answers.values()
-      if (oldest !== undefined) this.#forget(oldest)
+      if (oldest === undefined) break
+      this.#forget(oldest)
+      if (!isKey(oldest.client)) this.#forgotten.add(clientOfLane(oldest.client), oldest.sequence)
     }
     return answer
   }
@@ -289,6 +300,7 @@ export class ClientRequests {
     const answers = [...this.#answers.values()]
     const olderAnswers = answers.splice(0, Math.max(0, answers.length - this.limits.maxClients))
     const usedKeys = this.#usedKeys.state()
+    const forgotten = this.#forgotten.state()
     return {
       arrivals: [...this.#arrivals],
       queue: [...this.#queue],
@@ -296,6 +308,7 @@ export class ClientRequests {
       answers,
       ...(olderAnswers.length > 0 && { olderAnswers }),
       ...(usedKeys.length > 0 && { usedKeys }),
+      ...(forgotten && { forgotten }),
       ...(this.#nextTicket !== undefined && { held: { nextTicket: this.#nextTicket, requests: [...this.#held] } }),
     }
   }
@@ -308,6 +321,15 @@ export class ClientRequests {
     if (sequence <= highest) throw stale(request, highest)
     if (after > highest)
       throw wasmError('ERR_WORKLOAD_BUSY', `request ${after} of "${client}" has not arrived; ask again after it`, { after })
+  }
+
+  #checkForgotten(request: WorkloadRequest): void {
+    const highest = this.#forgotten.highestOf(clientOfLane(request.client))
+    if (request.sequence <= highest) throw stale(request, highest)
+    if (request.isRepeated && this.#forgotten.isOverrun) {
+      const message = 'the request may have been carried out; the workload has had too many other clients in the last minute to tell'
+      throw wasmError('ERR_WORKLOAD_STALE_REQUEST', message)
+    }
   }
 
   #beginWaiting(request: WorkloadRequest): void {

@@ -13,6 +13,7 @@ import {
   TICKETS,
   type WorkloadRequest,
 } from './client-requests.js'
+import { type ForgottenState, GENERATION_CLIENTS, type Generation } from './forgotten-clients.js'
 import { KEY_BATCH_BYTES, type KeyBatch, MAX_KEY_BATCHES } from './used-keys.js'
 
 /** The state of a workload that is not in its memory. */
@@ -48,12 +49,13 @@ const MAX_GLOBALS = 100_000
 
 export function encodeHostState(state: HostState): Uint8Array {
   const { mailbox, secret } = state
-  const { held, olderAnswers = [], usedKeys = [] } = mailbox
+  const { forgotten, held, olderAnswers = [], usedKeys = [] } = mailbox
   const later = [
     olderAnswers.map(requestFields),
     held ? [held.nextTicket, held.requests.map(([ticket, { client, sequence }]) => [ticket, client, sequence])] : [],
     secret ? [secret.key, secret.position] : [],
     usedKeys,
+    forgotten ? [forgotten.recent, forgotten.older, ...forgotten.fullMs] : [],
   ]
   // A state that needs none of these fields has the bytes that former versions gave it.
   while (later.at(-1)?.length === 0) later.pop()
@@ -105,7 +107,18 @@ export function decodeHostState(bytes: Uint8Array, limits: MailboxLimits): HostS
     ...readSecret(fields.optionalGroup('random stream')),
   }
   const usedKeys = fields.isAtEnd ? [] : fields.list(MAX_KEY_BATCHES).map(readKeyBatch)
-  return usedKeys.length === 0 ? state : { ...state, mailbox: { ...state.mailbox, usedKeys } }
+  const forgotten = fields.isAtEnd ? undefined : readForgotten(new Fields(fields.list(4), 'list of forgotten clients'))
+  return { ...state, mailbox: { ...state.mailbox, ...(usedKeys.length > 0 && { usedKeys }), ...(forgotten && { forgotten }) } }
+}
+
+function readForgotten(fields: Fields): ForgottenState {
+  const generation = (): Generation => {
+    const lists = new Fields(fields.list(2), 'generation of clients')
+    const [hashes, sequences] = [lists.integers(GENERATION_CLIENTS), lists.integers(GENERATION_CLIENTS)]
+    if (hashes.length !== sequences.length) throw invalidState('forgotten clients that do not match their sequences')
+    return [hashes, sequences]
+  }
+  return { recent: generation(), older: generation(), fullMs: [fields.duration(), fields.duration()] }
 }
 
 function readKeyBatch(item: unknown): KeyBatch {
@@ -221,6 +234,12 @@ class Fields {
   integer(most: number): number {
     const value = this.number()
     return Number.isInteger(value) && value >= 0 && value <= most ? value : this.#refuse(`an integer from 0 to ${most}`)
+  }
+
+  integers(most: number): readonly number[] {
+    const list = this.list(most)
+    const items = new Fields(list, this.#what)
+    return list.map(() => items.integer(Number.MAX_SAFE_INTEGER))
   }
 
   duration(): number {

@@ -11,12 +11,17 @@ export const RECORD_CALL = 0
 
 const readerOf = (batch: Uint8Array): ByteReader => new ByteReader(batch, (reason) => new RangeError(reason))
 
-export function writeRequest(batch: ByteWriter, call: number, { client, sequence, after = -1, payload }: WorkloadRequest): void {
+export function writeRequest(
+  batch: ByteWriter,
+  call: number,
+  { client, sequence, after = -1, isRepeated, payload }: WorkloadRequest,
+): void {
   batch
     .varint(call)
     .text(client)
     .varint(sequence)
     .varint(after + 1)
+    .u8(isRepeated ? 1 : 0)
     .varint(payload.length)
     .raw(payload)
 }
@@ -28,6 +33,7 @@ export function readRequests(batch: Uint8Array, take: (call: number, request: Wo
       client: from.utf8(from.varint()),
       sequence: from.varint(),
       after: from.varint() - 1,
+      isRepeated: from.u8() === 1,
       payload: from.take(from.varint()),
     })
   }

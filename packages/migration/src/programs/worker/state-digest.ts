@@ -7,8 +7,8 @@ import type { Program } from './program.js'
 
 /**
  * The digest of all state that follows from a program's inputs: memory, globals, random generator, requests and answers. What belongs
- * to one host (its speed, requests that no slice has seen yet, and the used keys with their times of day) is left out, so that a replay arrives at the same digest. This
- * hashes the whole memory.
+ * to one host (its speed, requests that no slice has seen yet, and the used keys and forgotten clients with their times of day) is left
+ * out, so that a replay arrives at the same digest. This hashes the whole memory.
  */
 export function stateDigest(program: Program, hash: Hash): Digest {
   const { lengthBytes } = program.pages
@@ -20,6 +20,6 @@ export function stateDigest(program: Program, hash: Hash): Digest {
     tree.update(0, pages, program.pages.read(pages, spare))
   }
   const state = program.state(0, 1)
-  tree.opaque(encodeHostState({ ...state, mailbox: { ...state.mailbox, arrivals: [], usedKeys: [] } }))
+  tree.opaque(encodeHostState({ ...state, mailbox: { ...state.mailbox, arrivals: [], usedKeys: [], forgotten: undefined } }))
   return tree.root()
 }

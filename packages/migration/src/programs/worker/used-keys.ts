@@ -18,6 +18,8 @@ export const MAX_KEY_BATCHES: number = FULL_BATCHES + 64
 
 const SUFFIX = laneName('', KEY_LANE)
 
+export const isKey = (client: string): boolean => client.endsWith(SUFFIX)
+
 /**
  * Remembers the idempotency keys whose calls were answered, for much longer than their answers can be kept. A key is a client that asks
  * once, on `KEY_LANE`. This only refuses requests before they are recorded, so a replay need not arrive at the same content.
@@ -31,7 +33,7 @@ export class UsedKeys {
 
   /** @throws `ERR_WORKLOAD_STALE_REQUEST` for a key that was used, and `ERR_WORKLOAD_LIMIT` if a new one could not be remembered. */
   requireNew(client: string): void {
-    if (!client.endsWith(SUFFIX)) return
+    if (!isKey(client)) return
     const wanted = hashOf(client)
     if (this.#batches.some(([, { buffer, byteOffset, length }]) => Buffer.from(buffer, byteOffset, length).includes(wanted)))
       throw wasmError('ERR_WORKLOAD_STALE_REQUEST', 'a call with this key was answered before, and that answer is no longer kept')
@@ -42,7 +44,7 @@ export class UsedKeys {
   }
 
   add(client: string): void {
-    if (!client.endsWith(SUFFIX)) return
+    if (!isKey(client)) return
     const batches = this.#batches
     const open = (batches.at(-1)?.[1].length ?? 0) + HASH_BYTES > KEY_BATCH_BYTES ? undefined : batches.pop()?.[1]
     const hashes = new Uint8Array((open?.length ?? 0) + HASH_BYTES)

@@ -91,7 +91,8 @@ test('a deleted tenant comes back without the secrets that were taken from it', 
   const members = new Members('a')
   const a = await members.start('a')
   const { control, node } = a
-  const [workload, to] = ['shop/till', join(members.home, 'backups')]
+  const workload = 'shop/till'
+  const to = join(members.home, 'backups')
   await control.apply([SHOP])
   await node.env.setSecrets(workload, { KEPT: 'kept', DELETED: 'deleted', REPLACED: 'replaced' })
   const program = await buildProgram(new URL('till.ts', import.meta.url))

@@ -114,7 +114,8 @@ export function decodeHostState(bytes: Uint8Array, limits: MailboxLimits): HostS
 function readForgotten(fields: Fields): ForgottenState {
   const generation = (): Generation => {
     const lists = new Fields(fields.list(2), 'generation of clients')
-    const [hashes, sequences] = [lists.integers(GENERATION_CLIENTS), lists.integers(GENERATION_CLIENTS)]
+    const hashes = lists.integers(GENERATION_CLIENTS)
+    const sequences = lists.integers(GENERATION_CLIENTS)
     if (hashes.length !== sequences.length) throw invalidState('forgotten clients that do not match their sequences')
     return [hashes, sequences]
   }

@@ -181,18 +181,27 @@ test('without a group, a machine whose folder is missing gets blank disks only b
   expect(byteOf(a)).toBe(0)
 })
 
-test('a disk that was cut short is not moved or archived, and boots only by force', PATIENT, async () => {
-  const [a] = await twoSites()
-  await runAndWrite(a, 1)
-  await stop(a)
-  const disk = join(a.directory, 'disk-0.qcow2')
-  await truncate(disk, 1_000_000)
-  await expect(a.node.migrate('vm', 'b')).rejects.toThrow(/is (cut short|corrupt)/)
-  await expect(a.node.operations.call('snapshot.take', { workload: 'vm' })).rejects.toThrow(/is (cut short|corrupt)/)
-  await expect(start(a)).rejects.toThrow(/is (cut short|corrupt).*--force-disks/)
-  await expectProblems(a, /is (cut short|corrupt)/)
-  expect(await start(a, { useDisks: 'force' })).toMatchObject({ owner: 'a' })
-})
+test.for(['stop', 'crash'])(
+  'a disk that was cut short after a %s is not moved or archived, and boots only by force',
+  PATIENT,
+  async (end) => {
+    const [a] = await twoSites()
+    await runAndWrite(a, 1)
+    if (end === 'stop') await stop(a)
+    else {
+      await a.onDisk('flush')
+      process.kill(await a.pid(), 'SIGKILL')
+      await expectProblems(a, /nobody has shut it down/)
+    }
+    const disk = join(a.directory, 'disk-0.qcow2')
+    await truncate(disk, 1_000_000)
+    await expect(a.node.migrate('vm', 'b')).rejects.toThrow(/is (cut short|corrupt)/)
+    await expect(a.node.operations.call('snapshot.take', { workload: 'vm' })).rejects.toThrow(/is (cut short|corrupt)/)
+    await expect(start(a)).rejects.toThrow(/is (cut short|corrupt).*--force-disks/)
+    await expectProblems(a, /is (cut short|corrupt)/)
+    expect(await start(a, { useDisks: 'force' })).toMatchObject({ owner: 'a' })
+  },
+)
 
 test('a directory that comes back from a backup does not count as the newest', PATIENT, async () => {
   const [a] = await twoSites()

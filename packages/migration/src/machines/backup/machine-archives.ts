@@ -55,7 +55,7 @@ export class MachineArchives implements ArchiveStore {
       return Promise.all(paths.map(stampOf))
     }
     const stamps = await look()
-    await requireWholeDisks(files, paths)
+    await requireWholeDisks(paths)
     const head = { ...(await describeMachine(files, { id, definition, use }, await Promise.all(paths.map(inspectDisk)))), isOff: true }
     const writing = { threads: 0, signal }
     async function* batches(): AsyncGenerator<Batch> {

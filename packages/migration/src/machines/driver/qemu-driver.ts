@@ -124,7 +124,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   if (!isNew) await requireClearDisks(files, record.definition)
   let qemu: QemuProcess | undefined
   try {
-    if (!isNew && !isForced) await requireWholeDisks(files, files.disksOf(record.definition))
+    if (!isNew && !isForced) await requireWholeDisks(files.disksOf(record.definition))
     await files.create()
     await prepareDurability(files, record.definition, spec)
     // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.

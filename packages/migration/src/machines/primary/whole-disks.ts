@@ -1,17 +1,18 @@
 // QEMU reads zeros beyond the end of a file, so a disk that was cut short, as by a copy that broke off, would pass for a whole one.
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { join } from 'node:path'
 import { isDwcpError } from '@dwcp/interface'
 import { mapImage } from '../disks/image-map.js'
 import { machineError } from '../errors.js'
-import type { MachineFiles } from '../machine-files.js'
 import { whyCorrupt } from './disk-check.js'
 
-/** Call this before the disks of a machine that is off are booted, moved or archived. @throws `ERR_MACHINE_DISKS` */
-export async function requireWholeDisks(files: MachineFiles, paths: readonly string[]): Promise<void> {
-  // A QEMU that has left this file may have lost its power. Its tables can then name data that the guest had not flushed.
-  if (existsSync(join(files.directory, 'pid'))) return
+/**
+ * Call this before the disks of a machine that is off are booted, moved or archived. They pass after a power cut, since QEMU flushes data
+ * before the tables that name it.
+ *
+ * @throws `ERR_MACHINE_DISKS`
+ */
+export async function requireWholeDisks(paths: readonly string[]): Promise<void> {
   const faults = await Promise.all(paths.filter(existsSync).map(async (path) => (await whyCutShort(path)) ?? whyCorrupt(path)))
   const fault = faults.find((one) => one !== undefined)
   if (fault === undefined) return

@@ -86,7 +86,7 @@ export class OffMachine implements HostedWorkload {
     if (detached.length > 0) throw cannotMove(id, detached.join('; '))
     await requireFormerDisks(this.#files, id, definition)
     await requireSameBases(this.#files, definition)
-    await requireWholeDisks(this.#files, this.#files.disksOf(definition))
+    await requireWholeDisks(this.#files.disksOf(definition))
     const { carried, media } = await findDrives(this.#files, id, launch)
     const files: Cargo['files'][number][] = []
     let pages = 0

@@ -260,9 +260,16 @@ export class Drain {
     return kept.map(({ workload }) => workload)
   }
 
+  /** The machines that are off, and that could start only from their copy on this disk. */
+  #lastCopies(): readonly WorkloadId[] {
+    const { disks, options } = this.#parts
+    return disks.off().flatMap(({ copies, id, node }) => (node !== options.id && copies?.keepers.join() === options.id ? [id] : []))
+  }
+
   #report(): DrainReport {
     const doors = this.#parts.doors().filter(({ connections }) => connections > 0)
-    return { moved: [...this.#moved], stayed: [...this.#stayed], copies: this.#copies(), ...(doors.length > 0 && { doors }) }
+    const copies = [...this.#copies(), ...this.#lastCopies()]
+    return { moved: [...this.#moved], stayed: [...this.#stayed], copies, ...(doors.length > 0 && { doors }) }
   }
 
   #notify(): void {

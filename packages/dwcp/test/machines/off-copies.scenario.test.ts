@@ -107,6 +107,11 @@ describe.skipIf(host.problem !== undefined)('a durable machine that is off', { t
         expect(await findings(a.node, 'vm'), fault).toEqual([`vm on ${site.node.id}: bad`])
         await expect.poll(() => copiesOn(a)?.keepers, SOON).toEqual([site === a ? k : 'a'])
         expect(await problemsOn(a)).toContain(site.disk)
+        if (fault === 'cut' && site === a) {
+          await expect.poll(() => copiesOn(keeper)?.keepers, SOON).toEqual([k])
+          expect((await keeper.node.drain()).copies).toEqual(['vm'])
+          await keeper.node.operations.call('undrain')
+        }
         putBack()
         expect(await findings(a.node, 'vm'), fault).toEqual([])
       }

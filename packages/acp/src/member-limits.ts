@@ -1,3 +1,4 @@
+import { checkObject } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { Command } from './kv/command.js'
 import { decodeCommand as decodeKvCommand } from './kv/command-codec.js'
@@ -20,6 +21,7 @@ export function whyBeyondLimits(
   limits: MemberLimits,
   { command, partition }: { readonly partition: string; readonly command: Uint8Array },
 ): string | undefined {
+  checkObject('limits', limits)
   try {
     if (partition === 'kv') return whyNotInStore(decodeKvCommand(command, Number.POSITIVE_INFINITY), limits)
     if (partition !== 'ownership' || command[0] === WANTS_DURABLE) return undefined

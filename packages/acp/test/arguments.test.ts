@@ -38,6 +38,7 @@ test('each export refuses wrong arguments', async () => {
     ['openWal', acp.openWal, NO_STRING],
     ['operatorSigner', acp.operatorSigner, [...NO_STRING, 'no key']],
     ['ownershipOf', (place: never) => acp.ownershipOf(place, 'a'), [undefined, ...NO_PART]],
+    ['whyBeyondLimits', (limits: never) => acp.whyBeyondLimits('a', limits, { partition: 'kv', command: Uint8Array.of(0) }), NO_OBJECT],
   ] as const
   expect(Object.keys(acp).sort()).toEqual(exports.map(([name]) => name))
   const found = await unrefused([

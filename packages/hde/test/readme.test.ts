@@ -18,6 +18,6 @@ test('the README explains every error code of this package, and no other', () =>
   const codes = (text: string): readonly string[] => [...new Set(text.match(/ERR_HDE_[A-Z_]+/g))].sort()
   const declared = read('../src/errors.ts').split('export type HdeErrorCode')[1]?.split('export function')[0] ?? ''
   const table = readme.split('## Errors')[1]?.split('## Limits')[0] ?? ''
-  expect(codes(declared)).toHaveLength(9)
+  expect(codes(declared)).toHaveLength(10)
   expect(codes(table)).toEqual(codes(declared))
 })

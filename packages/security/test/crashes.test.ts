@@ -102,13 +102,15 @@ test('an admission by token, killed at any step, was or was not, and the same re
 })
 
 test('a revocation, killed at any step, holds or can be repeated', async () => {
-  const { trust, clock, directory, join: joinCluster } = await cluster()
+  const { clock, directory, join: joinCluster } = await cluster()
   await joinCluster('a')
   const whole = readFileSync(join(directory, 'trust'))
   const { writeFileSync } = await import('node:fs')
   await atEveryStep(
     async (disk) => (await openTrustStore(directory, { clock, disk })).revoke('a'),
     async () => {
+      // A store that has seen the revocation would put it back into the file of the next round.
+      using trust = await openTrustStore(directory, { clock })
       if (trust.list().members.length > 0) await trust.revoke('a')
       expect(trust.list()).toMatchObject({ members: [], revoked: [{ nodeId: 'a' }] })
       await onlyWhole(directory)

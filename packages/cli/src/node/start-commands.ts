@@ -2,6 +2,7 @@ import { statSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { failoverWarning, writeWholeFile } from '@dwcp/base'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
+import { DwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith, printWarning } from '../control/call.js'
@@ -32,7 +33,7 @@ import { startStopped } from './start-stopped.js'
 import { emulationText } from './workload-text.js'
 
 /** The statuses in which a workload that exists gives no answers. */
-const DOWN_STATUSES: readonly unknown[] = ['failed', 'blocked', 'recovering', 'unreachable', 'lost']
+const DOWN_STATUSES: readonly unknown[] = ['failed', 'blocked', 'recovering', 'unreachable']
 
 interface StartFlags
   extends DirectoryFlags,
@@ -123,6 +124,8 @@ export function addStartCommands(program: Command): void {
           : startImage(taker, image, { id: name, useDisks, env, on, demand, nodeLabels, domain, durable: durable ?? flags.durable })),
         'id',
       )
+      if (status.status === 'lost')
+        throw new DwcpError('ERR_CORE_WORKLOAD_LOST', `${status.id} is lost: restore it, or give its state up with dwcp end`)
       if (status.isNew === false)
         output.line(
           `${status.id} exists already, on ${status.owner}${status.durable?.stoppedBy ? ', and is stopped' : DOWN_STATUSES.includes(status.status) ? `, and its status is ${status.status}` : ''}`,
@@ -134,7 +137,6 @@ export function addStartCommands(program: Command): void {
       if (status.pending) output.line(`  ${status.pending}`)
       const warning = status.isNew === false ? undefined : failoverWarning(durable?.takeOverMs)
       if (warning) printWarning(warning)
-      if (status.status === 'lost') printWarning(`${status.id} was not started: restore it, or give its state up with dwcp end`)
       if (status.ignored) printWarning(status.ignored)
       if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
       if (status.whyEmulated) printWarning(`${status.id} ${emulationText(status.whyEmulated)}`)

@@ -20,7 +20,7 @@ inGroup('a workload whose owner and replica have no copy is lost, holds up no ba
   await fleet.simulation.sleep(20_000)
   await says(c, 'fleet --check', 1, 'gone is lost')
   await expect(get(a, 'gone')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DAMAGED' })
-  await says(b, 'start kv --id gone --durable', 0, 'gone was not started')
+  await says(b, 'start kv --id gone --durable', 1, 'gone is lost')
   for (const { name } of [b, c]) await says(a, `cluster remove ${name}`, 1, /gone would stay lost[^;]*; or give --force/)
   await says(a, 'backup run --to others', 0, 'gone, which is lost')
   await says(a, 'backup restore --from backups --workload gone --in-place --yes', 0)

@@ -61,3 +61,11 @@ export async function compareOff({ calls, disks, durable, options }: ComparisonP
   const reason = fault === undefined ? doubt : `its disks on ${options.id} are bad: ${fault}`
   if (reason !== undefined) throw disksError(id, `${id} is not moved, because ${reason}`, options.id)
 }
+
+/** What the last comparison has found against the disks of a machine on this node, whether it runs or is off. */
+export function doubtOf({ disks, durable, options }: Omit<ComparisonParts, 'calls' | 'clock'>, id: WorkloadId): string | undefined {
+  const known = disks.heardOf(id)
+  const own = known.newest.find(({ node }) => node === options.id)
+  if (own?.isOff !== true) return durable.current?.checks.list(id).find(({ state }) => state === 'differs')?.reason
+  return own.damage === undefined ? (faultOf(own, known) ?? differenceOf(known)) : undefined
+}

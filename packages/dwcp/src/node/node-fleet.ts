@@ -31,6 +31,7 @@ import { MigrationTargets } from '../scheduling/migration-targets.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
+import { doubtOf } from './compare-before-move.js'
 import { handOverLead } from './hand-over-lead.js'
 import { describeHost, possibleHosts } from './host-traits.js'
 import { Mover } from './mover.js'
@@ -212,6 +213,7 @@ export function openFleet(
       epochOf: (workload) => ownership.known(workload)?.epoch ?? 0,
     }),
   )
+  local.doubtOf = (workload) => doubtOf({ disks, durable: runtime.durable, options }, workload)
   own(context.warnings.add(watchRefusals(network)))
   own(context.warnings.add(() => doorProblems(doors())))
   own(context.warnings.add(() => guestProblems().map((problem) => ({ kind: 'network', ...problem }))))

@@ -104,6 +104,7 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     expect(await findings(keeper.node)).toEqual(['vm on a: differs'])
     await expect.poll(() => copyProblems(keeper.node), SOON).toEqual([expect.stringContaining(`differ from those on ${keeper.node.id}`)])
     await expect(a.node.migrate('vm', keeper.node.id)).rejects.toThrow('nothing says which')
+    await expect(a.node.operations.call('snapshot.take', { workload: 'vm' })).rejects.toThrow('its disks may be bad')
     expect(await whole(a)).toEqual([keeper.node.id])
     await rename(a.disk, join(a.definitions, 'distrusted.qcow2'))
     await whole(keeper)
@@ -158,6 +159,10 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     const place = await placeIn(a.disk)
     await FILE_FAULTS.changed(...place)
     await expect(a.node.migrate('vm', keeper.node.id)).rejects.toThrow('differ, and nothing says which is right')
+    await expect(a.node.operations.call('snapshot.take', { workload: 'vm' })).rejects.toThrow('its disks may be bad')
+    expect(await a.node.operations.call('losses', { workload: 'vm', step: 'blank-disks' })).toEqual({
+      notice: expect.stringContaining('differ, and nothing says which is right'),
+    })
     await rm(a.disk)
     await keeper.node.run({ machine: 'vm' }, { id: 'vm' })
     const [next = ''] = await whole(keeper)

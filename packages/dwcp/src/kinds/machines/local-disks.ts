@@ -91,6 +91,8 @@ export class LocalDisks implements AsyncDisposable {
   readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
   /** Says whether the workload has gone on elsewhere from a copy that was equal to these disks. */
   isOvertaken: (record: DiskRecord) => boolean = () => false
+  /** Says why the other copies of a machine cast doubt on its disks here. */
+  doubtOf: (workload: WorkloadId) => string | undefined = () => undefined
   /** Undefined until the node has looked at a workload that it has found at its start. */
   shownOf: (workload: WorkloadId) => ShownState | undefined = () => undefined
   readonly marks: DiskMarks
@@ -247,6 +249,8 @@ export class LocalDisks implements AsyncDisposable {
       return snapshots.read(workload, snapshot, sink, { isRestore: options.use !== 'clone', signal: options.signal })
     }
     if (migrator.phase(workload) !== undefined) throw refusal('it is being sent to another node')
+    const doubt = this.doubtOf(workload)
+    if (doubt !== undefined) throw refusal(`its disks may be bad: ${doubt}`)
     const running = table.find(workload)
     if (running?.archive !== undefined) return running.archive(sink, options)
     const found = await this.#find(workload)

@@ -72,6 +72,7 @@ export function copiesInWords(known: KnownDisks, except?: NodeId): string {
       ? [old.length > 1 ? `old copies are on ${nodesOf(old)}, the newest first` : `an old copy is on ${nodesOf(old)}`]
       : []),
     ...(bad.length > 0 ? [`the disks on ${nodesOf(bad)} are bad`] : []),
+    differenceOf(known) ?? [],
   ]
-  return parts.join(', and ') || `no ${except === undefined ? '' : 'other '}node is known to have a copy`
+  return parts.flat().join(', and ') || `no ${except === undefined ? '' : 'other '}node is known to have a copy`
 }

@@ -1,7 +1,6 @@
-import { isDwcpError } from '@dwcp/interface'
 import { usageError, versionMismatch } from '../errors.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
-import { hasFields } from './call.js'
+import { hasFields, isUnknownOperation } from './call.js'
 import type { FleetView } from './fleet-view.js'
 import type { Listing } from './older-statuses.js'
 
@@ -26,9 +25,7 @@ export async function reachFleet(directories: readonly string[]): Promise<Reache
   const found = able.find(({ view }) => able.every((other) => view.nodes.some(({ id }) => id === other.view.self)))
   closeAll(nodes, found)
   if (found !== undefined) return { ...found, view: await completed(found.view) }
-  // A node of a former version does not know the operation.
-  const failure = failures.find(({ error }) => isDwcpError(error, 'ERR_CLI_NO_ANSWER') || isDwcpError(error, 'ERR_CORE_DENIED'))
-  if (able.length === 0) throw failure?.error ?? versionMismatch()
+  if (able.length === 0) throw failures.find(({ error }) => !isUnknownOperation(error))?.error ?? versionMismatch()
   const known = able.map(({ directory }) => directory).join(', ')
   throw usageError(`the nodes of this user are not in one fleet: choose one with --dir; there are ${known}`)
 }

@@ -5,6 +5,7 @@ import { corpusFile, withScratch } from '../../corpora/corpora-folder.js'
 import { runProgram } from '../../harness/program.js'
 import type { Case, Contender, Measurement, Metric } from '../../harness/suite.js'
 import { type BareMachine, startBareMachine } from './bare-machine.js'
+import { holdMemory, TOUCH_METRICS } from './held-memory.js'
 import type { Mover } from './mover.js'
 import { RUN_TIMEOUT_MS } from './moves-case.js'
 import { STAGE_METRICS } from './pipe-stages.js'
@@ -21,6 +22,7 @@ const METRICS: readonly Metric[] = [
   { name: "main loops' share", unit: '%', better: 'lower', exact: false },
   { name: "processor time with the nodes' QEMUs", unit: 'ms', better: 'lower', exact: false },
   ...STAGE_METRICS,
+  ...TOUCH_METRICS,
 ]
 
 /** Moves a sleeping machine over the loopback. A tar file fills three quarters of its memory. */
@@ -37,7 +39,7 @@ export function programFilesCase(name: string, tar: string, movers: readonly Mov
         await using machine = await startBareMachine(mover, { memoryMiB })
         using sent = machine.openMemory()
         sent.load(tar)
-        const measurement = await measureMove(machine, short)
+        const measurement = await measureMove(machine, memoryMiB * MIB, short)
         using arrived = machine.openMemory()
         arrived.expectFile(tar)
         return measurement
@@ -62,7 +64,7 @@ export function fullDiskCase(name: string, bytes: number, movers: readonly Mover
       const image = await randomImage(bytes)
       const run = async (mover: Mover): Promise<Measurement> => {
         await using machine = await startBareMachine(mover, { memoryMiB: 32, disk: { image, bytes } })
-        const measurement = await measureMove(machine, short)
+        const measurement = await measureMove(machine, bytes, short)
         await runProgram('qemu-img', ['compare', '-U', image, machine.disksOn('b')[0] ?? ''])
         return measurement
       }
@@ -91,9 +93,11 @@ export function contendersOf(movers: readonly Mover[], measure: (mover: Mover) =
 }
 
 /** Nodes are counted until they are quiet again, and QEMU alone only until its move ends. The guest must run afterwards. */
-async function measureMove(machine: BareMachine, short: boolean): Promise<Measurement> {
+async function measureMove(machine: BareMachine, movedBytes: number, short: boolean): Promise<Measurement> {
   const settled = (windowMs: number): ReturnType<BareMachine['processorTime']> =>
     machine.nodePids.length === 0 ? machine.processorTime() : whenQuiet(() => machine.processorTime(), short ? QUIET_MS.short : windowMs)
+  await using held = holdMemory(movedBytes)
+  const touches = await held.offer()
   const before = await settled(QUIET_MS.before)
   const beganMs = performance.now()
   await machine.move('a', 'b')
@@ -104,6 +108,7 @@ async function measureMove(machine: BareMachine, short: boolean): Promise<Measur
   const ownMs = after.ownMs - before.ownMs
   return {
     time,
+    ...touches,
     'processor time': ownMs,
     ...(after.mainLoopsMs !== undefined && { "main loops' share": (100 * (after.mainLoopsMs - (before.mainLoopsMs ?? 0))) / ownMs }),
     "processor time with the nodes' QEMUs": after.withQemusMs - before.withQemusMs,

@@ -11,6 +11,7 @@ import { contendersOf } from './bare-cases.js'
 import { DATA_ADDRESS } from './bare-firmware.js'
 import { type BareMachine, startBareMachine } from './bare-machine.js'
 import { debianFiles } from './debian-files.js'
+import { holdMemory, TOUCH_METRICS } from './held-memory.js'
 import type { Mover } from './mover.js'
 import { backAgainstThere, linkMiB } from './moves-case.js'
 import { whenQuiet } from './processor-time.js'
@@ -31,6 +32,7 @@ const METRICS: readonly Metric[] = [
   ...['a node', 'the first source', 'the first target'].map((who) => metric(`${MEMORY} of ${who}`, 'MiB')),
   ...['first move', 'way back'].flatMap((move) => [metric(`${move}: bytes`, 'MiB'), metric(`${move}: time`, 'ms')]),
   ...['bytes', 'time'].map((figure) => metric(`way back, of the first move: ${figure}`, '%')),
+  ...TOUCH_METRICS,
 ]
 
 /** Moves a sleeping machine whose memory is mostly in use there and back, and samples the anonymous memory of both nodes. */
@@ -73,6 +75,8 @@ export function largeMemoryCase(
 
 async function thereAndBack(machine: BareMachine, wan: WanLab, usedBytes: number, short: boolean): Promise<Measurement> {
   const move = async (name: string, from: WanSide, to: WanSide): Promise<Measurement> => {
+    await using memory = holdMemory(usedBytes)
+    const touches = await memory.offer()
     const beforeMiB = await linkMiB(wan)
     const sourcePid = machine.qemuPid()
     const beganMs = performance.now()
@@ -83,7 +87,7 @@ async function thereAndBack(machine: BareMachine, wan: WanLab, usedBytes: number
     while (existsSync(`/proc/${sourcePid}`)) await delay(SAMPLE_MS)
     await whenQuiet(() => machine.processorTime(), short ? STAY_MS.short : STAY_MS.quiet)
     console.error(`  quiet after ${((performance.now() - beganMs - time) / 1000).toFixed(0)} s`)
-    return { [`${name}: bytes`]: (await linkMiB(wan)) - beforeMiB, [`${name}: time`]: time }
+    return { [`${name}: bytes`]: (await linkMiB(wan)) - beforeMiB, [`${name}: time`]: time, ...touches }
   }
   let peaksMiB = machine.nodePids.map(anonymousMiB)
   const sampling = setInterval(
@@ -93,7 +97,7 @@ async function thereAndBack(machine: BareMachine, wan: WanLab, usedBytes: number
   using _sampling = { [Symbol.dispose]: () => clearInterval(sampling) }
   const there = await move('first move', 'a', 'b')
   reversePages(machine, usedBytes)
-  const moves = { ...there, ...(await move('way back', 'b', 'a')) }
+  const moves = { ...(await move('way back', 'b', 'a')), ...there }
   const [source = Number.NaN, target = Number.NaN] = peaksMiB
   return {
     [`${MEMORY} of a node`]: Math.max(source, target),

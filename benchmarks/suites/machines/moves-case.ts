@@ -7,6 +7,7 @@ import type { WanSide } from '../../wanlab/place.js'
 import type { WanSettings } from '../../wanlab/settings.js'
 import { peakMemoryBytes } from '../migration/peak-memory.js'
 import { rejectLate } from '../wan/late.js'
+import { holdMemory, TOUCH_METRICS } from './held-memory.js'
 import { type MoveMeter, openMoveMeter } from './move-meter.js'
 import type { MovableMachine, Mover, Stage } from './mover.js'
 import { CHECK_HELD_FILES, type MachineRecipe, type SavedMachine, savedMachine } from './saved-machine.js'
@@ -41,7 +42,7 @@ const SHORT_MS = 300
 export function movesCase({ name, metrics, machine: recipe, movers, dataDisk, link, comesBack }: MovesPlan): Case {
   return {
     name,
-    metrics,
+    metrics: [...metrics, ...TOUCH_METRICS],
     // Each run has new processes, so there is nothing to warm up.
     warmups: 0,
     async open(context) {
@@ -76,17 +77,19 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   if (plan.work !== undefined) await lab.shell(plan.work.begin)
   using client = await startGuestClient(lab.redisPort, machine)
   const move = async (name: string, from: WanSide, to: WanSide, afterMs: number): Promise<Measurement> => {
+    await using memory = holdMemory(machine.memoryMiB * MIB + (machine.dataDiskBytes ?? 0))
     await delay(short ? SHORT_MS : afterMs)
+    const touches = await memory.offer()
     const figures = await measureMove({ ...plan, client, meter }, () => moving.move(from, to))
-    return Object.fromEntries(Object.entries(figures).map(([figure, value]) => [`${name}: ${figure}`, value]))
+    return { ...Object.fromEntries(Object.entries(figures).map(([figure, value]) => [`${name}: ${figure}`, value])), ...touches }
   }
   const there = { ...(await move('first move', 'a', 'b', SETTLE_MS)), ...(await moving.stages?.('a', 'b')) }
   const back = plan.comesBack ? await move('way back', 'b', 'a', STAY_MS - SETTLE_MS) : {}
   // QEMU keeps nothing of a machine that has left, so its way back would be another first move.
   const comparedMs = moving.nodePids.length > 0 ? back['way back: time'] : there['first move: time']
   const measurement = {
-    ...there,
     ...back,
+    ...there,
     ...(plan.comesBack && backAgainstThere({ ...there, ...back })),
     ...(comparedMs !== undefined && { "way back, against QEMU's first move: time": comparedMs }),
     ...(await nodeMemory(moving)),

@@ -8,6 +8,7 @@ import { contendersOf } from './bare-cases.js'
 import { DATA_ADDRESS, rewritten } from './bare-firmware.js'
 import { type BareMachine, startBareMachine } from './bare-machine.js'
 import type { GuestMemory } from './guest-memory.js'
+import { holdMemory, TOUCH_METRICS } from './held-memory.js'
 import type { Mover } from './mover.js'
 import { qemuMover } from './qemu-mover.js'
 
@@ -28,6 +29,7 @@ const METRICS: readonly Metric[] = [
   { name: 'lost work', unit: 'ms', better: 'lower', exact: false },
   { name: 'bytes', unit: 'MiB', better: 'lower', exact: false },
   { name: "undisturbed rate, of the link's", unit: 'times', better: 'higher', exact: false },
+  ...TOUCH_METRICS,
 ]
 
 /** What all runs of the case share. */
@@ -90,7 +92,9 @@ async function calibrate(plan: Plan): Promise<number> {
 async function measureMove(mover: Mover, plan: Plan, spins: number, wan: WanLab): Promise<Measurement> {
   await using machine = await startBareMachine(mover, { memoryMiB: plan.memoryMiB, wan })
   using sent = machine.openMemory()
+  await using memory = holdMemory(plan.memoryMiB * MIB)
   await beginRewriting(sent, plan, spins)
+  const touches = await memory.offer()
   const rate = await pagesPerMs(sent, plan)
   const bytesBefore = await linkBytes(wan)
   const pagesBefore = sent.get('rewrittenPages')
@@ -102,7 +106,7 @@ async function measureMove(mover: Mover, plan: Plan, spins: number, wan: WanLab)
   const lostMs = performance.now() - beganMs - (arrived.get('rewrittenPages') - pagesBefore) / rate
   const bytes = ((await linkBytes(wan)) - bytesBefore) / MIB
   await expectRewritten(machine, arrived, plan)
-  return { time, 'lost work': lostMs, bytes, "undisturbed rate, of the link's": rate / plan.linkPagesPerMs }
+  return { ...touches, time, 'lost work': lostMs, bytes, "undisturbed rate, of the link's": rate / plan.linkPagesPerMs }
 }
 
 async function beginRewriting(memory: GuestMemory, { data }: Plan, spins: number): Promise<void> {

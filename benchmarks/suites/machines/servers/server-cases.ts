@@ -8,6 +8,7 @@ import type { WanSettings } from '../../../wanlab/settings.js'
 import { joinByVxlan } from '../../ports/networks.js'
 import { LateWatch } from '../../wan/late.js'
 import { contendersOf, randomImage } from '../bare-cases.js'
+import { holdMemory, TOUCH_METRICS } from '../held-memory.js'
 import { type MachineFolder, openMachineFolder } from '../machine-folder.js'
 import { type MoveMeter, openMoveMeter } from '../move-meter.js'
 import type { MovableMachine, Mover, Stage } from '../mover.js'
@@ -42,7 +43,7 @@ const LOWER: readonly Metric[] = Object.entries({
   'all processor time': 'ms',
 }).map(([name, unit]) => ({ name, unit, better: 'lower', exact: false }))
 /** The answers show whether the guest has kept up with its client, and so whether all movers had the same work. */
-const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second', better: 'higher', exact: false }]
+const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second', better: 'higher', exact: false }, ...TOUCH_METRICS]
 /** The client works before a move and after it, since the emulator must translate the guest's code again in each new process. */
 const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
 /** The first copy of a disk takes the link for about this long, by which the nodes measure it. All but those bytes come from a local image. */
@@ -102,7 +103,9 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   await using client = await startClient(wan, moving.nodePids.length > 0 ? '127.0.0.1' : GUEST_ADDRESS)
   await client.connect(recipe.service, recipe.warmWrites)
   await client.begin()
+  await using memory = holdMemory(recipe.memoryMiB * 2 ** 20)
   await delay(short ? WATCH_MS.short : WATCH_MS.before)
+  const touches = await memory.offer()
   const setUp = secondsSince(beganMs)
   const measurement = await late.during(wan, () => measureMove(moving, { client, meter, short, wan }))
 
@@ -123,7 +126,7 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   console.error(
     `  started after ${started} s, copied after ${replicated} s, set up after ${setUp} s, checked in ${secondsSince(movedMs)} s`,
   )
-  return measurement
+  return { ...measurement, ...touches }
 }
 
 /** After a move, a replica has its first writes only in its journal for a moment. */

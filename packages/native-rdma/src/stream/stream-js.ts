@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import { Notifier } from '@dwcp/base'
 import type { Backend } from '../addon/addon.js'
+import { releaseBody } from '../addon/release-body.js'
 import type { Hash } from '../hash/hash-contract.js'
 import { descriptorOf } from './socket-options.js'
 import { endError, type FrameStream, STREAM_END, type StreamSettings } from './stream-contract.js'
@@ -47,6 +48,8 @@ export class SocketFrameStream implements FrameStream {
       .on('data', (bytes) => {
         this.#receive(bytes)
         this.#limitTurn(bytes.byteLength)
+        // TLS decrypts each record into a new buffer. Left to the garbage collector, these would make it search the whole heap again and again.
+        if ('encrypted' in socket) releaseBody(bytes)
       })
       .on('end', () => this.#endWithPeer())
       .on('error', (error) => this.#finish(STREAM_END.system, error.message))

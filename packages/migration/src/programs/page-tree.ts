@@ -94,7 +94,7 @@ class RegionTree {
     if (nodes <= before) return
     this.#leaves = lengthened(this.#leaves, nodes * NODE_BYTES)
     this.#nodes = lengthened(this.#nodes, nodes * DIGEST_BYTES)
-    for (let at = before * NODE_BYTES; at < this.#leaves.length; at += DIGEST_BYTES) this.#leaves.set(this.#zeroLeaf, at)
+    Buffer.from(this.#leaves.buffer).fill(this.#zeroLeaf, before * NODE_BYTES, this.#leaves.length)
     for (let node = before; node < nodes; node++) this.#stale.add(node)
   }
 }

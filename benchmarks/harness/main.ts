@@ -48,7 +48,7 @@ pnpm bench tables [SUITE…]      prints the saved results as Markdown
 pnpm bench report               writes the tables of README.md and docs/performance.md, and drops the saved cases that no page shows
 
   --short      small data, one run: must work and be correct; the times mean nothing and are not kept
-  --case TEXT  only the case TEXT, or the cases whose name holds it; kept beside the other cases that were kept
+  --case TEXT  only the case TEXT, or the cases whose name holds it; may be repeated; kept beside the other cases that were kept
   --only TEXT  only the contender TEXT, or those whose name holds it; may be repeated; nothing is kept
   --resume     only the cases that are not kept yet from this commit and machine
   --runs N     instead of each case's own number; kept from 3 on
@@ -60,7 +60,7 @@ pnpm bench report               writes the tables of README.md and docs/performa
 
 const options = {
   short: { type: 'boolean', default: false },
-  case: { type: 'string' },
+  case: { type: 'string', multiple: true },
   only: { type: 'string', multiple: true },
   resume: { type: 'boolean', default: false },
   runs: { type: 'string' },
@@ -97,7 +97,7 @@ async function main(argv: readonly string[]): Promise<number> {
       'pnpm bench',
       name,
       ...(values.short ? ['--short'] : []),
-      ...(values.case === undefined ? [] : [`--case ${quoted(values.case)}`]),
+      ...(values.case ?? []).map((text) => `--case ${quoted(text)}`),
       ...(values.only ?? []).map((text) => `--only ${quoted(text)}`),
       ...(values.resume ? ['--resume'] : []),
       ...(runs === undefined ? [] : [`--runs ${runs}`]),
@@ -106,14 +106,14 @@ async function main(argv: readonly string[]): Promise<number> {
     const chosen = {
       release: RELEASE,
       ...(runs === undefined ? {} : { runs }),
-      ...(values.case === undefined ? {} : { caseName: values.case }),
+      cases: values.case,
     }
     const part = values.case !== undefined || values.resume
     const keeps = !values.short && values.only === undefined && (runs ?? 3) >= 3
     const keep = keeps ? await keeping(name, part, values.resume) : {}
     const result = await runSuite(suite, { short: values.short, command, durationMs, only: values.only, ...chosen, ...keep, onProgress })
-    if (values.case !== undefined && !values.resume && result.rows.length === 0)
-      throw new RangeError(`--case ${values.case}: ${name} has no such case, or its data is absent`)
+    const missing = values.case?.find((text) => !result.rows.some((row) => row.case.includes(text)))
+    if (missing !== undefined && !values.resume) throw new RangeError(`--case ${missing}: ${name} has no such case, or its data is absent`)
     results.push(result)
     if (values.json !== '-') console.log(`\n# ${name}: ${suite.purpose}\n${machineSentence(result.machine)}\n\n${terminalTable(result)}\n`)
     // A full run replaces the saved result, so that cases that no longer exist disappear from it.

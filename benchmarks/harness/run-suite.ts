@@ -40,9 +40,9 @@ export interface RunOptions {
   readonly short: boolean
   /** The command that repeats this run. */
   readonly command: string
-  /** Runs only the case of this name. If there is none, runs the cases whose names contain this text. */
-  readonly caseName?: string
-  /** Runs only the contenders that one of these texts chooses, as `caseName` chooses cases. */
+  /** Runs only the cases that one of these texts chooses: that of this name or, if there is none, those whose names contain it. */
+  readonly cases?: readonly string[] | undefined
+  /** Runs only the contenders that one of these texts chooses, as those of `cases` do. */
   readonly only?: readonly string[] | undefined
   /** Whether a case can be left out. */
   readonly skips?: (caseName: string) => boolean
@@ -65,11 +65,12 @@ const SLOW_RUN_TIMEOUT_MS = 1_800_000
 
 /** Runs every case of the suite. The contenders take turns (A B A B …), so that changes on the machine affect all of them. */
 export async function runSuite(suite: Suite, options: RunOptions): Promise<SuiteResult> {
+  const { cases: texts = [''] } = options
   const notes: string[] = []
   const context: SuiteContext = {
     short: options.short,
     durationMs: options.durationMs,
-    wanted: (name) => name.includes(options.caseName ?? '') && options.skips?.(name) !== true,
+    wanted: (name) => texts.some((text) => name.includes(text)) && options.skips?.(name) !== true,
     note: (text) => {
       if (!notes.includes(text)) notes.push(text)
       options.onProgress(`note: ${text}`)
@@ -77,7 +78,7 @@ export async function runSuite(suite: Suite, options: RunOptions): Promise<Suite
   }
   const machine = await describeMachine(suite.tools)
   const wanted = (await suite.cases(context)).filter(({ name }) => context.wanted(name))
-  const chosen = chosenBy(options.caseName ?? '', wanted)
+  const chosen = wanted.filter((one) => texts.some((text) => chosenBy(text, wanted).includes(one)))
   refuseNamesWithin(chosen.map(({ name }) => name))
   const date = new Date().toISOString()
   let result: SuiteResult = {

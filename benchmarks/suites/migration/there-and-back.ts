@@ -2,6 +2,7 @@ import type { Address } from '@dwcp/interface'
 import type { SimulationOptions } from '@dwcp/migration'
 import { startPeer } from '../../harness/process.js'
 import type { Case, Contender, Measurement, OpenCase } from '../../harness/suite.js'
+import { holdMemory, TOUCH_METRICS } from '../machines/held-memory.js'
 import { openFleet } from './fleet.js'
 import { openCase } from './open-case.js'
 import { peakMemoryBytes, resetPeakMemory } from './peak-memory.js'
@@ -32,6 +33,7 @@ export function thereAndBackCase(
       { name: 'longest wait back', unit: 'ms', better: 'lower', exact: false, quantile: 0.5 },
       { name: 'longest wait back', unit: 'ms', better: 'lower', exact: false, quantile: 1 },
       { name: 'peak memory, of the workload', unit: '1', better: 'lower', exact: false },
+      ...TOUCH_METRICS,
     ],
     open(context): Promise<OpenCase> {
       const options = optionsFor(context.short)
@@ -50,7 +52,9 @@ async function moves(options: SimulationOptions, bytes: number, stack: AsyncDisp
   let runs = 0
   const run = async (): Promise<Measurement> => {
     const workload = `simulation-${++runs}`
+    await using memory = holdMemory(bytes)
     await a.run(workload, options)
+    const touches = await memory.offer()
     await Promise.all([a, b].map(({ pid }) => resetPeakMemory(pid)))
     const there = await fleet.watched(workload, () => a.move({ workload, to: b.address }))
     await b.check(workload, options)
@@ -59,6 +63,7 @@ async function moves(options: SimulationOptions, bytes: number, stack: AsyncDisp
     await a.check(workload, options)
     await a.end(workload)
     return {
+      ...touches,
       there: there.moved.totalMs,
       back: back.moved.totalMs,
       'longest wait there': there.seen.silenceMs,
@@ -84,8 +89,10 @@ async function plainCopy(bytes: number, stack: AsyncDisposable[]): Promise<Conte
   const from = await sender.ask<Address>({ method: 'offer', argument: { bytes } })
   await receiver.ask({ method: 'receive', argument: { from, bytes } })
   const run = async (): Promise<Measurement> => {
+    await using memory = holdMemory(bytes)
+    const touches = await memory.offer()
     const copyMs = await sender.ask<number>({ method: 'copy' })
-    return { there: copyMs, back: copyMs }
+    return { ...touches, there: copyMs, back: copyMs }
   }
   return { name: 'plain socket copy', ours: false, run }
 }

@@ -378,9 +378,10 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     }
   }
 
-  /** The directory that has the copy. */
+  /** The directory that has the copy. A QEMU that runs beside the directory of a kept copy is only that of an arrival. */
   async #files(): Promise<MachineFiles> {
-    return this.isRunning || (await readCopyRecord(this.#own)) !== undefined ? this.#own : this.#aside
+    const runsOnIt = this.isRunning && (await readCopyRecord(this.#aside)) === undefined
+    return runsOnIt || (await readCopyRecord(this.#own)) !== undefined ? this.#own : this.#aside
   }
 
   async #markDamaged(damage: string): Promise<void> {

@@ -68,7 +68,7 @@ export {
   stuckLimitMs,
 } from './failover-limits.js'
 export { HangWatch } from './hang-watch.js'
-export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
+export { cgroupFolders, freeMemoryBytes, memoryLimits, readKernelFile } from './host/cgroups.js'
 export { authorityFault, chainFault, credentialsOf, credentialWarnings } from './host/credential-warnings.js'
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
 export { OwnTime, patientClock, type Stopwatch } from './host/own-time.js'

@@ -37,16 +37,28 @@ export function roundLines({ rounds }: Pick<MigrationReport, 'rounds'>): readonl
 export function migrationLines(
   report: Pick<
     MigrationReport,
-    'rawBytes' | 'wireBytes' | 'totalMs' | 'pausedMs' | 'pause' | 'throttled' | 'budgetMs' | 'encoding' | 'lanes' | 'reusedBytes'
+    | 'rawBytes'
+    | 'wireBytes'
+    | 'totalMs'
+    | 'pausedMs'
+    | 'pause'
+    | 'throttled'
+    | 'budgetMs'
+    | 'encoding'
+    | 'lanes'
+    | 'reusedBytes'
+    | 'prepared'
   >,
 ): readonly string[] {
-  const { rawBytes, wireBytes, totalMs, pausedMs, pause, budgetMs, encoding, lanes } = report
+  const { rawBytes, wireBytes, totalMs, pausedMs, pause, budgetMs, encoding, lanes, prepared } = report
   const way = lanes === undefined ? '' : `, through a pipe of ${lanes} ${lanes === 1 ? 'lane' : 'lanes'}`
   const ratio = wireBytes > 0 ? ` (${(rawBytes / wireBytes).toFixed(2)} : 1)` : ''
   const rate = (bytes: number): string => (totalMs > 0 ? formatByteRate((bytes * 1000) / totalMs) : '—')
   return [
     `${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire${ratio}`,
-    `${formatDuration(totalMs)} in all: ${rate(rawBytes)} of state, ${rate(wireBytes)} on the wire${way}`,
+    prepared
+      ? `${formatDuration(totalMs)} from the order, with ${formatBytes(wireBytes - prepared.wireBytes)} on the wire; its standby had the rest`
+      : `${formatDuration(totalMs)} in all: ${rate(rawBytes)} of state, ${rate(wireBytes)} on the wire${way}`,
     ...reusedLines(report),
     packedLine(encoding),
     `paused for ${formatDuration(pausedMs)} of a budget of ${formatDuration(budgetMs)}: last round ${formatDuration(pause.lastRoundMs)}, hand-over ${formatDuration(pause.transferMs)}, start ${formatDuration(pause.startMs)}`,

@@ -41,6 +41,8 @@ export interface DrainProgress {
   /** How many workloads are to move, including those in `moved` and `stayed`. */ readonly total: number
   readonly moving: ReadonlyArray<{ readonly workload: string; readonly to: string; readonly phase: "copying" | "done" | "preparing" | "settling" | "starting" | "stopped" | "transferring"; readonly ackedBytes: number }>
   /** The workloads that have moved. Those with `isOff` were off, and still are. */ readonly moved: ReadonlyArray<{ readonly workload: string; readonly to: string; readonly pausedMs: number; readonly throttled?: { readonly stops: number; readonly totalMs: number }; readonly isOff?: boolean }>
+  /** Present with `prepare`: the machines that have a standby now. */ readonly prepared?: ReadonlyArray<{ readonly workload: string; readonly standby: { readonly to: string; readonly state: "copying" | "ready" | "waiting"; readonly memoryBytes: number; readonly wireBytes: number; readonly bytesPerSecond: number; readonly endsMs?: number } }>
+  /** Present with `prepare`: the running machines that have got none. A drain moves them in the ordinary way, if it can. */ readonly unprepared?: ReadonlyArray<{ readonly workload: string; readonly reason: string }>
   /** The workloads that could not move. Durable ones stay on this disk when the node closes, as do machines; the others end then. */ readonly stayed: ReadonlyArray<{ readonly workload: string; readonly isDurable: boolean; readonly reason: string }>
   /** The workloads of other nodes that still count on a copy on this disk. */ readonly copies: ReadonlyArray<string>
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */ readonly degraded?: ReadonlyArray<string>
@@ -53,6 +55,8 @@ export interface DrainProgress {
 // biome-ignore format: it is generated
 export interface DrainReport {
   /** The workloads that have moved. Those with `isOff` were off, and still are. */ readonly moved: ReadonlyArray<{ readonly workload: string; readonly to: string; readonly pausedMs: number; readonly throttled?: { readonly stops: number; readonly totalMs: number }; readonly isOff?: boolean }>
+  /** Present with `prepare`: the machines that have a standby now. */ readonly prepared?: ReadonlyArray<{ readonly workload: string; readonly standby: { readonly to: string; readonly state: "copying" | "ready" | "waiting"; readonly memoryBytes: number; readonly wireBytes: number; readonly bytesPerSecond: number; readonly endsMs?: number } }>
+  /** Present with `prepare`: the running machines that have got none. A drain moves them in the ordinary way, if it can. */ readonly unprepared?: ReadonlyArray<{ readonly workload: string; readonly reason: string }>
   /** The workloads that could not move. Durable ones stay on this disk when the node closes, as do machines; the others end then. */ readonly stayed: ReadonlyArray<{ readonly workload: string; readonly isDurable: boolean; readonly reason: string }>
   /** The workloads of other nodes that still count on a copy on this disk. */ readonly copies: ReadonlyArray<string>
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */ readonly degraded?: ReadonlyArray<string>
@@ -145,6 +149,7 @@ export interface FleetWorkload {
   /** Grows with each migration. */ readonly epoch: number
   readonly demand: { readonly cpuMilli: number; readonly memoryBytes: number }
   /** The migration that is in progress. `ackedBytes` of its encoded state have arrived. */ readonly migration?: { readonly to: string; readonly phase: "copying" | "done" | "preparing" | "settling" | "starting" | "stopped" | "transferring"; readonly round: number; readonly ackedBytes: number; readonly rawBytes?: number; readonly pendingBytes?: number }
+  /** Present while its move is prepared. */ readonly standby?: { readonly to: string; readonly state: "copying" | "ready" | "waiting"; readonly memoryBytes: number; readonly wireBytes: number; readonly bytesPerSecond: number; readonly endsMs?: number }
   /** The node from which it came last. */ readonly from?: string
   /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, is held up or lacks copies, and `program` is a digest. */ readonly durable?: { readonly condition: "failed" | "held up" | "recovering" | "running" | "short of copies"; readonly isAsleep?: true; readonly keepers: ReadonlyArray<string>; readonly lastTrap?: string; readonly stoppedBy?: "order" | "spec"; readonly wanted: number; readonly reason?: string; readonly program?: string }
   /** The kind of its driver. Absent for a WebAssembly program. */ readonly kind?: string
@@ -248,6 +253,7 @@ export interface NodeMigrationReport {
   /** How its pages were encoded, and by which codecs. */ readonly encoding: { readonly rawBytes: number; readonly wireBytes: number; readonly pages: { readonly full: number; readonly zero: number; readonly unchanged: number; readonly duplicate: number; readonly delta: number }; readonly payloadBytes: { readonly delta: number; readonly raw: number; readonly lz4: number; readonly zstd: number } }
   /** What the target of a machine had already. `rawBytes` does not count it. */ readonly reusedBytes?: { readonly disksFromReplica: number; readonly disksFromOldCopy: number; readonly disksFromImage: number; readonly memoryFromDisks: number; readonly memoryFromBaseline: number }
   /** How many connections of their own carried the pages, each with a native thread. Absent if they went through the session. */ readonly lanes?: number
+  /** Present if the move was prepared: what had been sent before its order. The byte counts above include that, while `totalMs` and `rounds` begin at the order. */ readonly prepared?: { readonly rawBytes: number; readonly wireBytes: number }
 }
 
 /** Such a workload as a node lists it. */

@@ -25,7 +25,7 @@ export interface Workload {
    * @throws `ERR_CLIENT_TIMEOUT`; `ERR_CORE_UNKNOWN_WORKLOAD` if it ends meanwhile.
    */
   waitFor(status: AwaitedStatus | readonly AwaitedStatus[], options?: WaitOptions): Promise<AwaitedStatus>
-  /** Moves it live to a node, or with `auto` to the best one. */
+  /** Moves it live to a node, or with `auto` to the best one. With `prepare`, that node only gets a standby of a machine. */
   migrate(to: string, options?: OptionsOf<'fleet-migrate', 'to'>): Promise<ResultOf<'fleet-migrate'>>
   /** Shuts a machine down, or stops a durable program. Its disks or its state stay. */
   stop(options?: OptionsOf<'stop', 'allow'>): Promise<ResultOf<'stop'>>

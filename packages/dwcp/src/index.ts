@@ -197,6 +197,7 @@ export type {
   SnapshotFile,
   SnapshotOrder,
   SnapshotStore,
+  StandbyHold,
   StateChunk,
   StoppedBy,
   StoredBytes,
@@ -362,6 +363,7 @@ export type {
   NodeMigrationReport,
   NodeResources,
   PlacementChoice,
+  PrepareOptions,
   RelayedLink,
   StopOptions,
   UnreachablePair,
@@ -484,5 +486,12 @@ export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './wo
 export type { EffectUse } from './workloads/owned-programs.js'
 export type { RequestEvent } from './workloads/request-handler.js'
 export { programOfShard, shardedModule, unshardedModule } from './workloads/shard-count.js'
-export type { StatusFacts, WorkloadActivity, WorkloadState, WorkloadStatus, WorkloadStatusName } from './workloads/workload-status.js'
+export type {
+  StandbyStatus,
+  StatusFacts,
+  WorkloadActivity,
+  WorkloadState,
+  WorkloadStatus,
+  WorkloadStatusName,
+} from './workloads/workload-status.js'
 export { deriveStatus, statusInWords, WORKLOAD_STATUSES } from './workloads/workload-status.js'

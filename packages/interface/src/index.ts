@@ -149,6 +149,7 @@ export type {
   PageCopy,
   Region,
   ReusedBytes,
+  StandbyHold,
   StateChunk,
   Workload,
   WorkloadDriver,

@@ -112,6 +112,12 @@ export interface WorkloadTiming {
   readonly patience: number
 }
 
+/** A workload while a standby of it waits for its order. Disposal ends that. */
+export interface StandbyHold extends Disposable {
+  /** Makes the standby a move, which gives way to nothing. Rejects if the workload is no longer as `manifest` says, or must not move. */
+  adopt(manifest: Promise<WorkloadManifest>): Promise<void>
+}
+
 /**
  * A running workload, as its driver presents it to the migration engine. The driver tracks changed pages, makes the rounds and pushes
  * the chunks; the engine controls it. State that is not in pages is opaque to the engine.
@@ -141,6 +147,13 @@ export interface Workload {
     | undefined
   /** Ownership is transferred only when this has resolved, and a rejection fails the migration. It is read when the export has ended. */
   readonly readyToLeave?: Promise<void> | undefined
+  /**
+   * Present if its export can rest between its rounds, without ever stopping by itself. This is called before `describe`. It rejects with
+   * a retryable error while the workload is busy.
+   *
+   * @param giveWay - Ends the standby, for work that cannot be done beside an export. It resolves when the export is undone.
+   */
+  standBy?(giveWay: () => Promise<unknown>): Promise<StandbyHold>
   describe(): Promise<WorkloadManifest>
   /** Whether an export would send its pages through `ExportControl.pipe`. This is asked after `describe`. */
   canPipe?(): Promise<boolean>

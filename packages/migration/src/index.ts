@@ -16,6 +16,7 @@ export type {
   MigrationRound,
   PrefetchOptions,
   PrefetchReport,
+  PreparedMove,
 } from './engine/migration-report.js'
 export { createMigrator, type Migrator, type MigratorOptions } from './engine/migrator.js'
 export {

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { freemem } from 'node:os'
 import { join } from 'node:path'
 
 /** A limit of memory, and how much of it is left. */
@@ -46,4 +47,9 @@ export function readKernelFile(folder: string, name: string): string {
   } catch {
     return ''
   }
+}
+
+/** The memory that this host can still give to this process and its children. */
+export function freeMemoryBytes(): number {
+  return Math.min(freemem(), ...memoryLimits('/').map((limit) => limit.freeBytes))
 }

@@ -6,7 +6,7 @@ import { firstOfEach, moreLines, tallyText } from '../large-lists.js'
 import { copiesText, offText } from '../node/workload-text.js'
 import { groupText } from '../problems.js'
 import { type Column, formatTable, right } from '../table.js'
-import { formatBytes, formatCount, restartsText } from '../units.js'
+import { formatByteRate, formatBytes, formatCount, restartsText } from '../units.js'
 
 /** A line of the table of workloads. Unrelated disks have no status. */
 interface WorkloadEntry {
@@ -168,6 +168,7 @@ function workloadRow({
   restarts,
   whyEmulated,
   pending,
+  standby,
 }: FleetWorkload): readonly string[] {
   const notes = [
     status,
@@ -177,6 +178,8 @@ function workloadRow({
     restartsText(restarts),
     pending && 'change pending',
     durable && `copies ${copiesText(durable)}`,
+    standby &&
+      `standby on ${standby.to}: ${standby.state === 'ready' ? `ready, ${formatByteRate(standby.bytesPerSecond)}` : standby.state}`,
     migration && `to ${migration.to}: ${migration.phase === 'stopped' ? 'last round' : migration.phase}`,
   ]
   return [

@@ -14,12 +14,13 @@ import { stamped } from '../node-log.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
-import { portsText } from './workload-text.js'
+import { portsText, standbyText } from './workload-text.js'
 
 interface DrainFlags extends DirectoryFlags {
   readonly timeout?: number
   readonly toUntrusted?: boolean
   readonly undo?: boolean
+  readonly prepare?: boolean
 }
 
 const NOT_SHUT_DOWN = {
@@ -35,9 +36,14 @@ export function addDrainCommand(program: Command): void {
     )
     .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')
-    .option('--undo', 'let a drained node take workloads and copies again')
+    .option('--undo', 'let a drained node take workloads and copies again, and end its prepared moves')
+    .option(
+      '--prepare',
+      'only compare the copies of the machines and prepare their moves, so that a drain within 10 minutes only switches over',
+    )
+    .conflicts('undo')
     .jsonLines()
-    .action(async ({ dir, timeout, toUntrusted, undo }: DrainFlags, { output }: Command) => {
+    .action(async ({ dir, prepare, timeout, toUntrusted, undo }: DrainFlags, { output }: Command) => {
       using signal = listenForInterruption()
       using node = await findOnlyNode(dir, 'which one to drain')
       const { caller } = node
@@ -45,13 +51,14 @@ export function addDrainCommand(program: Command): void {
         await caller.call('undrain', {}, { signal })
         return output.tell('the node takes workloads and copies again', stamped('info', { event: 'undrained' }))
       }
-      const { moved, stayed, copies, degraded } = await showDrain(output, async (onProgress) => {
+      const { moved, stayed, copies, degraded, prepared, unprepared } = await showDrain(output, async (onProgress) => {
         const onEvent = (event: object): void => {
           if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)
         }
-        const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted }, { signal, onEvent })
+        const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted, prepare }, { signal, onEvent })
         return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
       })
+      if (prepare) return printPreparation({ prepared, unprepared }, output)
       await warnOfSnapshots(node)
       await warnOfLostCopies(node, moved)
       const left = [...stayed.map(({ workload }) => workload), ...copies]
@@ -70,6 +77,20 @@ export function addDrainCommand(program: Command): void {
         stamped(isNeeded ? 'warn' : 'info', { event: 'drained', ...(isNeeded && { isNeededForMajority: true }) }),
       )
     })
+}
+
+function printPreparation(
+  { prepared = [], unprepared = [] }: { readonly [List in 'prepared' | 'unprepared']: DrainReport[List] },
+  output: Output,
+): void {
+  const { green, yellow } = output.palette
+  for (const one of prepared) {
+    const text = `${green('✓')} ${one.workload} has a standby on ${one.standby.to}: ${standbyText(one.standby)}`
+    output.tell(text, stamped('info', { event: 'prepared', ...one }))
+  }
+  for (const one of unprepared)
+    output.tell(`${one.workload} is ${yellow('not prepared')}: ${one.reason}`, stamped('warn', { event: 'unprepared', ...one }))
+  output.line(`${prepared.length} of ${prepared.length + unprepared.length} machines are prepared; nothing moves before "dwcp drain"`)
 }
 
 /** Whether the group has no majority without this member. @throws `ERR_CLI_NOT_DRAINED` if that is so because other voters are missing */
@@ -107,17 +128,18 @@ export async function showDrain(
   }
   display.begin('draining')
   const report = await drain((progress) => {
-    const { moved, moving, stayed, copies, total } = progress
+    const { moved, moving, stayed, copies, prepared = [], unprepared = [], total } = progress
     if (moved.length > printed) {
       printMoved(progress, total)
       display.begin('draining')
     }
-    display.count(moved.length + stayed.length, total)
+    display.count([moved, stayed, prepared, unprepared].flat().length, total)
     const moves = moving.map(({ workload, to, ackedBytes }) => `${workload} → ${to}, ${formatBytes(ackedBytes)}`)
     display.note(moves.join('; ') || copies.map((workload) => `the copy of ${workload}`).join(', '))
     if (total + copies.length > 0) output.record(stamped('info', { event: 'progress', ...progress }))
   })
   printMoved(report, report.moved.length + report.stayed.length)
+  if (report.prepared !== undefined) return report
   for (const stay of report.stayed) {
     output.line(`${stay.workload} ${yellow('stays')} ${stay.isDurable ? 'on this disk' : 'here'}: ${stay.reason}`)
     output.record(stamped('warn', { event: 'stayed', ...stay }))

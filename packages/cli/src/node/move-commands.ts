@@ -15,7 +15,7 @@ import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { type MoveProgress, showMove } from './move-progress.js'
-import { workloadText } from './workload-text.js'
+import { standbyText, workloadText } from './workload-text.js'
 
 /** A target that a package has added, such as `cluster:paris`. With digits alone behind the colon it is an address. */
 const HAS_SCHEME = /^cluster:|^[a-z][a-z-]*:(?!\d+$)/
@@ -24,6 +24,7 @@ interface MigrateFlags extends DirectoryFlags {
   readonly to: string
   readonly downtime?: number
   readonly exceedDowntime?: boolean
+  readonly prepare?: boolean
   readonly libvirt?: string
   readonly connect?: string
 }
@@ -46,8 +47,10 @@ export function addMoveCommands(program: Command): void {
       parseDuration,
     )
     .option('--exceed-downtime', 'finish the migration even if the workload is stopped for longer')
+    .option('--prepare', 'only keep a standby of a machine on the target for 10 minutes, so that the move then only switches over')
+    .conflicts('downtime', 'exceedDowntime')
     .option('--libvirt <domain>', 'move this domain of libvirt, in the place of a workload')
-    .conflicts('exceedDowntime')
+    .conflicts('exceedDowntime', 'prepare')
     .option('--connect <uri>', 'the libvirt of the target, such as qemu+ssh://b/system')
     .json('print one JSON object on each line; the last one is the report')
     .action(async (words: readonly string[], { libvirt: domain, connect, ...flags }: MigrateFlags, { output }: Command) => {
@@ -92,7 +95,7 @@ export function addMoveCommands(program: Command): void {
 }
 
 async function migrate(workload: string, flags: MigrateFlags, output: Output, signal: AbortSignal): Promise<void> {
-  const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false }
+  const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false, prepare: flags.prepare }
   using taker = await findOrderTaker('migrate', workload, flags.dir)
   const { caller, directory } = taker
   // The operation that takes an address is an admin's, so a move to a name uses the one that a deployer may call.
@@ -107,6 +110,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     const answer = await caller.call('fleet-migrate', { ...args, to: member?.id ?? flags.to }, { signal })
     display.end()
     const report = answerWith<FleetMigrationReport>(answer, 'to', 'pausedMs')
+    if (flags.prepare) return printPrepared(report, output)
     printRemote(report, output)
     await warnOfLostCopies({ caller }, [report])
   }
@@ -116,6 +120,12 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
       // The migration does not depend on how well it can be followed.
       watchRemote(workload, directory, watching.signal, onProgress).catch(() => undefined)
       return await migrateByName()
+    }
+    if (flags.prepare) {
+      const onEvent = (event: object): void => void (hasFields<MigrationProgress>(event, 'phase', 'round') && onProgress(event))
+      const answer = await caller.call('migrate', args, { signal, onEvent })
+      display.end()
+      return printPrepared(answerWith<FleetMigrationReport>(answer, 'to', 'standby'), output)
     }
     const report = await callMigrate(caller, { args, signal, onProgress }).catch((error: unknown) => {
       if (flags.to !== 'auto' || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
@@ -170,6 +180,15 @@ function whereText({ condition, isOff }: Pick<FleetMigrationReport, 'condition' 
     : ['paused', 'stopped'].includes(condition)
       ? `is ${condition} on`
       : `stands still (${condition}) on`
+}
+
+function printPrepared(report: FleetMigrationReport, output: Output): void {
+  const { workload, from, to, placement, rawBytes, standby, totalMs, wireBytes } = report
+  output.line(`${output.palette.green('✓')} ${output.palette.bold(to)} has a standby of ${workload}, which runs on ${from}`)
+  if (placement) output.line(`  ${placement.reason}`)
+  output.line(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire, in ${formatDuration(totalMs)}`)
+  if (standby) output.line(`  ${standbyText(standby)}`)
+  output.tell(`  to switch over: dwcp migrate ${workload} --to ${to}`, { event: 'prepared', ...report })
 }
 
 function printRemote(report: FleetMigrationReport, output: Output): void {

@@ -9,7 +9,7 @@ import { checkProblems, failCheck, groupText, printProblems } from '../problems.
 import { askEach, closeAll, noNodeText, reachNodes } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration, restartsText } from '../units.js'
-import { copiesText, offText, portsText } from './workload-text.js'
+import { copiesText, offText, portsText, standbyText } from './workload-text.js'
 
 export function addPsCommand(program: Command): void {
   addDirectoryFlag(program.command('ps'))
@@ -76,6 +76,8 @@ function print(
     }
     output.lines(formatTable(['workload', 'status', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
     output.lines(workloads.flatMap(imageLines), '  ')
+    for (const { id: name, standby } of workloads)
+      if (standby) output.line(`  ${name} has a standby on ${standby.to}: ${standbyText(standby)}`)
     for (const { id: name, pending } of workloads) if (pending) output.line(`  ${name} has a pending change: ${pending}`)
     for (const { id: name, warnings = [] } of workloads) for (const text of warnings) output.line(yellow(`  ${name}: ${text}`))
   }

@@ -1,9 +1,20 @@
 import { writeAddress } from '@dwcp/base'
-import type { DoorStatus, DurableStatus, OffWorkloadStatus, WorkloadStatus } from '@dwcp/core'
-import { formatBytes } from '../units.js'
+import type { DoorStatus, DurableStatus, OffWorkloadStatus, StandbyStatus, WorkloadStatus } from '@dwcp/core'
+import { formatByteRate, formatBytes, formatDuration } from '../units.js'
 
 export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 'wanted'>): string {
   return `${keepers.length}/${wanted}${keepers.length > 0 ? ` on ${keepers.join(', ')}` : ''}`
+}
+
+/** What a standby does and costs. */
+export function standbyText({ bytesPerSecond, endsMs, memoryBytes, state, wireBytes }: StandbyStatus): string {
+  const memory = `it takes ${formatBytes(memoryBytes)} of memory there`
+  const doing = {
+    copying: `${memory}, and has got ${formatBytes(wireBytes)} so far`,
+    ready: bytesPerSecond > 0 ? `${memory}, and ${formatByteRate(bytesPerSecond)} of the link` : memory,
+    waiting: 'it has given way to other work, and is sent anew after that',
+  }[state]
+  return endsMs === undefined ? doing : `${doing}; it ends in ${formatDuration(Math.max(0, endsMs - Date.now()))}`
 }
 
 /** Completes a sentence that begins with the name of a machine. */

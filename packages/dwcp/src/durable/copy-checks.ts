@@ -284,7 +284,8 @@ export class CopyChecks {
     const store = stores.of(stores.kindOf(id) ?? '')
     if (store.verify === undefined) return [finding('not verified', NO_CHECKS)]
     const workload = loaded.get(id)
-    const isUnsettled = (): boolean => this.#life.busy(id) !== undefined || loaded.get(id) !== workload
+    const isBusy = (): boolean => this.#life.busy(id) !== undefined && !this.#parts.standbys().keepsStandby(id)
+    const isUnsettled = (): boolean => isBusy() || loaded.get(id) !== workload
     const unsettled = [finding('not verified', 'the workload is being started, moved or changed')]
     if (isUnsettled()) return unsettled
     const verdict = await unlessAborted(check.signal, store.verify(id, check))
@@ -313,6 +314,8 @@ export class CopyChecks {
     const { loaded, stores } = this.#life
     const workload = loaded.get(id)
     if (await workload?.replica.rewrite?.().catch(() => false)) return true
+    if (this.#parts.standbys().keepsStandby(id))
+      await Promise.all([this.#parts.standbys().dropStandbys('its copy is bad', id), this.#life.busy(id)])
     if (loaded.get(id) !== workload || this.#life.busy(id) !== undefined) return false
     const store = stores.of(stores.kindOf(id) ?? '')
     const hasReplica = (this.#life.keepers?.status(id)?.keepers.length ?? 0) > 1

@@ -72,6 +72,7 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
       }
     },
     import: (chunks) => target.import(chunks),
+    ...(target.store && { store: target.store.bind(target) }),
     ...(target.memory && { memory: target.memory.bind(target) }),
     ...(target.sink && { sink: target.sink.bind(target) }),
     sync: async () => target.sync?.(),

@@ -13,7 +13,7 @@ import type {
   WorkloadId,
   WorkloadSpec,
 } from '@dwcp/interface'
-import type { Journal } from '@dwcp/migration'
+import type { Journal, Migrator } from '@dwcp/migration'
 import type { Activity } from '../activity.js'
 import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
@@ -50,6 +50,8 @@ export interface DurableParts {
   readonly queue: NodeQueue
   readonly room: Room
   readonly rules: Rulebook
+  /** The standbys that this node keeps for others. Each has the turn of its workload. */
+  readonly standbys: () => Pick<Migrator, 'dropStandbys' | 'keepsStandby'>
   readonly probeDisks: () => Promise<unknown>
   /** The other members that may keep a copy of a workload, best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]

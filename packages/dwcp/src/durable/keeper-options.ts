@@ -10,7 +10,7 @@ import { isOldCopy } from './workload-marks.js'
 
 /** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
-  { candidates, clock, logger, onChange, peers, probeDisks, queue, room, rules, transport, usesPipe }: DurableParts,
+  { candidates, clock, logger, onChange, peers, probeDisks, queue, room, rules, standbys, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
   { checks, loaded }: { readonly checks: CopyChecks; readonly loaded: LoadedWorkloads },
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
@@ -38,6 +38,7 @@ export function keeperOptions(
     replicasOf: (workload) => loaded.replicasOf(workload),
     hasFailedDisk: (node) => peers.hasFailedDisk(node),
     probeDisks,
+    onKeptOut: (workload) => void standbys().dropStandbys('it is to keep a replica', workload),
     isStuck: (workload) => loaded.get(workload)?.isStuck === true,
     isHostGoingDown: () => room.isHostGoingDown,
     isMisplaced(workload, node) {

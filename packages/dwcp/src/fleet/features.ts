@@ -101,6 +101,8 @@ const FEATURES = [
   'cloud-init-drives',
   // It sends the progress of a call to a caller that asks for it, and drains for another member of its Raft group.
   'followed-calls',
+  // It takes `prepare` with a drain that another member passes on.
+  'prepared-drains',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -139,7 +139,13 @@ export type FleetRequest =
   | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
-  | { readonly kind: 'drain' | 'undrain'; readonly timeoutMs?: number; readonly toUntrusted?: boolean; readonly workload?: never }
+  | {
+      readonly kind: 'drain' | 'undrain'
+      readonly timeoutMs?: number
+      readonly toUntrusted?: boolean
+      readonly prepare?: boolean
+      readonly workload?: never
+    }
   | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }
   | {
       readonly kind: 'doubt-copies'
@@ -276,6 +282,14 @@ const Reason = v.pipe(v.string(), v.maxLength(REASON_LENGTH_MAX))
 const Phase = v.picklist(['preparing', 'copying', 'stopped', 'transferring', 'settling', 'starting', 'done'])
 /** A status of a later version is left out, so that it is derived from the other fields. */
 const Status = v.fallback(v.optional(v.picklist(WORKLOAD_STATUSES)), undefined)
+const StandbySchema = v.object({
+  to: Name,
+  state: v.fallback(v.picklist(['copying', 'ready', 'waiting']), 'waiting'),
+  memoryBytes: Amount,
+  wireBytes: Amount,
+  bytesPerSecond: Amount,
+  endsMs: v.exactOptional(Amount),
+})
 const ImageStatusSchema = v.object({
   id: Name,
   label: v.exactOptional(v.string()),
@@ -301,6 +315,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
           pendingBytes: v.exactOptional(Amount),
         }),
       ),
+      standby: v.exactOptional(StandbySchema),
       from: v.exactOptional(Name),
       durable: v.exactOptional(
         v.object({
@@ -410,6 +425,8 @@ export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
       memoryFromBaseline: Amount,
     }),
   ),
+  prepared: v.exactOptional(v.object({ rawBytes: Amount, wireBytes: Amount })),
+  standby: v.exactOptional(StandbySchema),
   isOff: v.exactOptional(v.boolean()),
   condition: v.exactOptional(v.string()),
   placement: v.exactOptional(v.object({ node: Name, reason: v.string(), refused: v.record(Name, v.string()) })),

@@ -16,7 +16,7 @@ import type { ImageUpgradeOptions } from '../kinds/image-upgrade.js'
 import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
-import type { WorkloadStatus, WorkloadStatusName } from '../workloads/workload-status.js'
+import type { StandbyStatus, WorkloadStatus, WorkloadStatusName } from '../workloads/workload-status.js'
 import type { OffWorkloadStatus } from './disk-records.js'
 import type { Feature } from './features.js'
 
@@ -75,6 +75,8 @@ export interface FleetWorkload {
     readonly round: number
     readonly ackedBytes: number
   } & Partial<Pick<MigrationProgress, 'rawBytes' | 'pendingBytes'>>
+  /** Present while its move is prepared. */
+  readonly standby?: StandbyStatus
   /** The node from which it came last. */
   readonly from?: NodeId
   /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, is held up or lacks copies, and `program` is a digest. */
@@ -169,10 +171,22 @@ export type FleetMigrationReport = Pick<
   | 'placement'
   | 'isOff'
   | 'condition'
->
+  | 'prepared'
+> & {
+  /** Present if the move was only prepared. The workload is then still on `from`, in the same `epoch`, and was not paused. */
+  readonly standby?: StandbyStatus
+}
+
+/** The options of `migrate` with which a move is only prepared. The later order has its own downtime. */
+export interface PrepareOptions extends Pick<MigrateOptions, 'onProgress' | 'signal'> {
+  readonly prepare: true
+}
 
 /** The options of a migration that any node of the fleet carries out. */
-export type FleetMigrateOptions = Pick<MigrateOptions, 'downtimeMs' | 'exceedDowntime' | 'signal'>
+export type FleetMigrateOptions = Pick<MigrateOptions, 'downtimeMs' | 'exceedDowntime' | 'signal'> & {
+  /** Only prepares the move, as `migrate` of a node does with it. @defaultValue false */
+  readonly prepare?: boolean
+}
 
 /** The options of a command to the owner of a workload. */
 export interface FleetOrderOptions {

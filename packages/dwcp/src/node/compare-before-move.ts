@@ -1,6 +1,6 @@
 // A move makes one copy of a machine the truth. Disks have no checksums of their own, so only the other copies can show that it is sound.
 import { sleep } from '@dwcp/base'
-import { DwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { askToVerify } from '../durable/ask-to-verify.js'
 import { findingInWords } from '../durable/copy-types.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
@@ -9,7 +9,7 @@ import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { differenceOf, faultOf, usableOf } from '../kinds/machines/off-copies.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-export interface ComparisonParts extends Pick<NodeContext, 'clock' | 'options'>, Pick<Runtime, 'durable'> {
+export interface ComparisonParts extends Pick<NodeContext, 'clock' | 'options'>, Pick<Runtime, 'durable' | 'standbys'> {
   readonly calls: FleetCalls
   readonly disks: FleetDisks
 }
@@ -21,23 +21,37 @@ const ATTEMPTS = { count: 5, pauseMs: 500 } as const
  * Compares the disks of a durable machine that runs here with those of its replicas, and has bad ones replaced. A program needs none of
  * this, since its target checks a digest of all that it runs.
  *
+ * @returns the nodes whose copies are equal
  * @throws `ERR_CORE_DATA_AT_RISK` unless the disks here and the remaining replicas are equal
  */
-export async function compareRunning({ clock, durable, options }: ComparisonParts, id: WorkloadId, signal: AbortSignal): Promise<void> {
+export async function compareRunning(
+  { clock, durable, options }: ComparisonParts,
+  id: WorkloadId,
+  signal: AbortSignal,
+): Promise<readonly NodeId[]> {
   const life = durable.current
-  if (life?.stores.get(id)?.outlivesNode !== true) return
-  for (let attempt = 1; (life.keepers?.status(id)?.keepers.length ?? 0) > 1; attempt++) {
+  if (life?.stores.get(id)?.outlivesNode !== true) return []
+  for (let attempt = 1; keepersOf(durable, id).length > 1; attempt++) {
+    const keepers = keepersOf(durable, id)
     const findings = await life.checks.compare(id, [], signal)
     const final = findings.find(({ node, outcome }) => node === options.id && outcome !== 'not verified')
     const found = final ?? findings[0]
-    if (found === undefined) return
+    if (found === undefined) return keepers
     if (final !== undefined || attempt === ATTEMPTS.count)
       throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${id} is not moved, because ${findingInWords(found)}`, {
         details: { workloads: [id], ...(final && { reason: final.outcome }) },
       })
     await sleep(clock, ATTEMPTS.pauseMs, signal)
   }
+  return []
 }
+
+/** As {@link compareRunning}, unless the preparation of the move has just compared these very copies. */
+export async function compareForOrder(parts: ComparisonParts, id: WorkloadId, signal: AbortSignal): Promise<void> {
+  if (!parts.standbys.hasCompared(id, keepersOf(parts.durable, id))) await compareRunning(parts, id, signal)
+}
+
+const keepersOf = (durable: Runtime['durable'], id: WorkloadId): readonly NodeId[] => durable.current?.keepers?.status(id)?.keepers ?? []
 
 /**
  * Does the same for one that is off. Its equal copies become old ones by the move.

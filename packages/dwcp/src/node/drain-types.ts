@@ -1,10 +1,16 @@
 import type { NodeId, PublishedPortStatus, WorkloadId } from '@dwcp/interface'
 import type { MigrationPhase } from '@dwcp/migration'
+import type { StandbyStatus } from '../workloads/workload-status.js'
 
 /** What a drain moves, how long it may take, and how to follow it. */
 export interface DrainOptions {
   /** Moves only the durable workloads and the copies, or only the copies. @defaultValue all workloads */
   readonly only?: 'durable' | 'copies'
+  /**
+   * Moves nothing, and leaves the node open. It compares the copies of each running machine and prepares its move, so that a drain soon
+   * after only switches over (docs/reference/prepared-moves.md). @defaultValue false
+   */
+  readonly prepare?: boolean
   /**
    * Lets workloads go to nodes outside the trusted domain, unless they demand it. Otherwise only those do that `auto` has placed or
    * that were run with `domain: 'any'`. @defaultValue false
@@ -33,6 +39,10 @@ export interface DrainReport {
     readonly throttled?: { readonly stops: number; readonly totalMs: number }
     readonly isOff?: boolean
   }[]
+  /** Present with `prepare`: the machines that have a standby now. */
+  readonly prepared?: readonly { readonly workload: WorkloadId; readonly standby: StandbyStatus }[]
+  /** Present with `prepare`: the running machines that have got none. A drain moves them in the ordinary way, if it can. */
+  readonly unprepared?: readonly { readonly workload: WorkloadId; readonly reason: string }[]
   /** The workloads that could not move. Durable ones stay on this disk when the node closes, as do machines; the others end then. */
   readonly stayed: readonly { readonly workload: WorkloadId; readonly isDurable: boolean; readonly reason: string }[]
   /** The workloads of other nodes that still count on a copy on this disk. */

@@ -5,7 +5,7 @@ import type { MigrationProgress } from '@dwcp/migration'
 import type { FleetView } from '../fleet/fleet-view.js'
 import type { SnapshotCustody } from '../kinds/machines/snapshot-custody.js'
 import { statusInWords } from '../workloads/workload-status.js'
-import { type ComparisonParts, compareRunning } from './compare-before-move.js'
+import { type ComparisonParts, compareForOrder } from './compare-before-move.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { Mover } from './mover.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -16,11 +16,13 @@ interface DrainParts
     Pick<NodeContext, 'closing' | 'logger' | 'room' | 'rules'>,
     Pick<Runtime, 'migrator' | 'ownership' | 'table'> {
   readonly scheduler: Pick<Scheduler, 'keeperCandidates'>
-  readonly mover: Pick<Mover, 'moveAway'>
+  readonly mover: Pick<Mover, 'moveAway' | 'prepare'>
   readonly view: Pick<FleetView, 'warnings'>
   readonly snapshots: Pick<SnapshotCustody, 'drain'>
   readonly doors: () => readonly DoorStatus[]
 }
+
+type Preparation = { readonly [List in 'prepared' | 'unprepared']: NonNullable<DrainReport[List]>[number][] }
 
 /** More migrations at a time would only share the link, and all be unfinished at a timeout. */
 const MAX_MOVING = 4
@@ -44,6 +46,8 @@ export class Drain {
   readonly #moving = new Map<WorkloadId, DrainProgress['moving'][number]>()
   readonly #moved: DrainReport['moved'][number][] = []
   readonly #stayed: DrainReport['stayed'][number][] = []
+  /** Present in a preparation. */
+  #preparation: Preparation | undefined
   readonly #candidates = new Map<WorkloadId, { readonly atMs: number; readonly nodes: readonly NodeId[] }>()
   /** When a node that is about to close stops comparing copies. */
   #compareUntilMs = Number.POSITIVE_INFINITY
@@ -56,9 +60,7 @@ export class Drain {
   async run(): Promise<DrainReport> {
     const { clock, closing } = this.#parts
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
-    using ending = new LinkedAbort(signal, closing)
-    setMaxListeners(0, ending.signal)
-    if (timeoutMs < 2 ** 31) ending.abortAfter(clock, timeoutMs, () => new Error(`it did not move within ${timeoutMs} ms`))
+    using ending = this.#limit('did not move')
     this.#compareUntilMs = clock.monotonicMs() + COMPARISON_RATIO * timeoutMs
     await this.#parts.disks.local.readAll()
     const counts = this.#countCopies()
@@ -77,6 +79,57 @@ export class Drain {
     return { ...this.#report(), ...(degraded.length > 0 && { degraded }), ...(snapshots.length > 0 && { snapshots }) }
   }
 
+  /** Prepares the moves of the running machines. The node stays open, since the control loop would empty one that is draining. */
+  async prepare(): Promise<DrainReport> {
+    const { closing, mover, table } = this.#parts
+    const done: Preparation = { prepared: [], unprepared: [] }
+    this.#preparation = done
+    using ending = this.#limit('was not ready')
+    const { signal } = ending
+    const choice = { comparesAll: true, toUntrusted: this.#options.toUntrusted === true }
+    const machines = this.#here().filter((id) => table.find(id)?.standBy !== undefined)
+    await this.#inTurns(machines, async (workload) => {
+      try {
+        signal.throwIfAborted()
+        const onProgress = this.#follower(workload, () => this.#parts.standbys.status(workload)?.to)
+        const { standby } = await mover.prepare(workload, undefined, { signal, onProgress }, choice)
+        if (standby) done.prepared.push({ workload, standby })
+      } catch (error) {
+        done.unprepared.push({ workload, reason: this.#whyStays(error) })
+      }
+      this.#moving.delete(workload)
+      this.#notify()
+    })
+    for (const each of [this.#options.signal, closing]) each?.throwIfAborted()
+    return this.#report()
+  }
+
+  #limit(what: string): LinkedAbort {
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
+    const ending = new LinkedAbort(signal, this.#parts.closing)
+    setMaxListeners(0, ending.signal)
+    if (timeoutMs < 2 ** 31) ending.abortAfter(this.#parts.clock, timeoutMs, () => new Error(`it ${what} within ${timeoutMs} ms`))
+    return ending
+  }
+
+  async #inTurns(workloads: readonly WorkloadId[], step: (workload: WorkloadId) => Promise<void>): Promise<void> {
+    const waiting = [...workloads]
+    for (const id of waiting) this.#seen.add(id)
+    const work = async (): Promise<void> => {
+      for (let id = waiting.shift(); id !== undefined; id = waiting.shift()) await step(id)
+    }
+    this.#notify()
+    await Promise.all(Array.from({ length: MAX_MOVING }, work))
+  }
+
+  #follower(workload: WorkloadId, destination: () => NodeId | undefined): (progress: MigrationProgress) => void {
+    return ({ phase, ackedBytes }) => {
+      const to = destination()
+      if (to !== undefined) this.#moving.set(workload, { workload, to, phase, ackedBytes })
+      this.#notify()
+    }
+  }
+
   get #isClosing(): boolean {
     return this.#options.only !== undefined || this.#options.shutdownTimeoutMs !== undefined
   }
@@ -87,14 +140,8 @@ export class Drain {
     // Repeats until all workloads have come that were admitted before the drain began.
     for (;;) {
       const waiting = this.#here().filter((id) => !this.#seen.has(id))
-      for (const id of waiting) this.#seen.add(id)
-      const work = async (): Promise<void> => {
-        for (let id = waiting.shift(); id !== undefined; id = waiting.shift()) await this.#move(id, signal)
-      }
-      if (waiting.length > 0) {
-        this.#notify()
-        await Promise.all(Array.from({ length: MAX_MOVING }, work))
-      } else if (signal.aborted || !room.reserved().some((id) => this.#isComing(id))) return
+      if (waiting.length > 0) await this.#inTurns(waiting, (id) => this.#move(id, signal))
+      else if (signal.aborted || !room.reserved().some((id) => this.#isComing(id))) return
       else await sleepUntilAborted(clock, POLL_MS, signal)
     }
   }
@@ -133,7 +180,7 @@ export class Drain {
     const leftMs = Math.max(0, this.#compareUntilMs - clock.monotonicMs())
     if (this.#isClosing && leftMs < 2 ** 31) limit.abortAfter(clock, leftMs, () => new Error('the shutdown leaves no time'))
     try {
-      await compareRunning(this.#parts, workload, limit.signal)
+      await compareForOrder(this.#parts, workload, limit.signal)
     } catch (error) {
       const isBad = isDwcpError(error) && error.details['reason'] === 'bad'
       const untilMs = clock.monotonicMs() + (isBad ? TAKE_OVER_MS : 0)
@@ -145,11 +192,7 @@ export class Drain {
 
   async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
     const { migrator, mover } = this.#parts
-    const onProgress = ({ phase, ackedBytes }: MigrationProgress): void => {
-      const to = migrator.destination(workload)
-      if (to !== undefined) this.#moving.set(workload, { workload, to, phase, ackedBytes })
-      this.#notify()
-    }
+    const onProgress = this.#follower(workload, () => migrator.destination(workload))
     const failed = new Map<NodeId, string>()
     // Repeats until it has moved, or MAX_TARGETS nodes have failed.
     for (;;) {
@@ -267,6 +310,7 @@ export class Drain {
   }
 
   #report(): DrainReport {
+    if (this.#preparation) return { moved: [], stayed: [], copies: this.#copies(), ...structuredClone(this.#preparation) }
     const doors = this.#parts.doors().filter(({ connections }) => connections > 0)
     const copies = [...this.#copies(), ...this.#lastCopies()]
     return { moved: [...this.#moved], stayed: [...this.#stayed], copies, ...(doors.length > 0 && { doors }) }

@@ -16,7 +16,10 @@ const OF_GROUP = [
   'members hasGrown protocol operators commandsPerSignature cluster recoverFromCluster successorOf name snapshotEntries ownership',
   'electionTimeoutMs heartbeatMs appendBytes appendsInFlight entriesInFlight leaseDriftRatio longestTimeouts',
 ] as const
-const OF_LIMITS = 'prepareTimeoutMs idleTimeoutMs partingTimeoutMs stallTimeoutMs maxArrivals maxFrameBytes queueBytes'
+const OF_LIMITS = [
+  'prepareTimeoutMs idleTimeoutMs partingTimeoutMs stallTimeoutMs maxArrivals maxFrameBytes queueBytes',
+  'maxStandbys standbyMs standbySpareBytes',
+] as const
 
 /** The names of all options of a node. */
 export const NODE_OPTION_NAMES: readonly string[] = OF_NODE.flatMap((line) => line.split(' '))
@@ -28,7 +31,7 @@ export function refuseUnknownOfNode(options: NodeOptions): void {
   refuseUnknown('"listen" of startNode', listen, ['host port addresses enroll'])
   refuseUnknown('"group" of startNode', group, OF_GROUP)
   refuseUnknownOfKinds(options)
-  refuseUnknown('"limits" of startNode', limits, [OF_LIMITS])
+  refuseUnknown('"limits" of startNode', limits, OF_LIMITS)
 }
 
 export function refuseUnknownOfRun(what: Runnable | ImageSpec, options: RunOptions): void {

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
-import { disposable, LinkedAbort, withoutUndefined } from '@dwcp/base'
+import { disposable, LinkedAbort, sleep, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
-import type { NodeMigrationReport } from '../fleet/fleet-types.js'
+import type { FleetMigrationReport, NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
@@ -11,7 +11,7 @@ import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { type MigrationTargets, requireMove } from '../scheduling/migration-targets.js'
-import { type ComparisonParts, compareOff, compareRunning } from './compare-before-move.js'
+import { type ComparisonParts, compareForOrder, compareOff, compareRunning } from './compare-before-move.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 import type { Starter } from './starter.js'
@@ -36,6 +36,8 @@ interface MoveAwayOptions {
 }
 
 const GREETING_WAIT_MS = 5_000
+/** A machine that has just started is noted as running about a second later. */
+const START_NOTED = { lookMs: 50, looks: 100 } as const
 
 /** Moves the workloads of this node: to a node that the caller names, or to the best one. */
 export class Mover {
@@ -58,6 +60,42 @@ export class Mover {
     const target = await this.peerAt(to, options.signal)
     await this.#requireTarget(workload, target)
     return this.#parts.migrator.prefetch(here, target, options)
+  }
+
+  /**
+   * Gives a node a standby of a machine. A drain, which runs guests on their replicas without a further comparison, `comparesAll`.
+   * Otherwise the copies are compared only where the move would do that.
+   */
+  async prepare(
+    workload: WorkloadId,
+    to: NodeId | Address | undefined,
+    options: PrefetchOptions,
+    { comparesAll = false, toUntrusted = false }: { readonly comparesAll?: boolean; readonly toUntrusted?: boolean } = {},
+  ): Promise<FleetMigrationReport> {
+    const { clock, closing, disks, ownership, scheduler, standbys, table } = this.#parts
+    const startedMs = clock.monotonicMs()
+    if (!table.has(workload) && disks.off().some(({ id }) => id === workload))
+      throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `the move of ${workload} cannot be prepared, since it is off: move it at once`)
+    const here = this.localWorkload(workload)
+    // The target stores the machine's note as it is now, and a standby whose note has changed since is not adopted.
+    for (let looks = 0; looks < START_NOTED.looks && (await disks.local.stored(workload))?.note.isToStart; looks++)
+      await sleep(clock, START_NOTED.lookMs, options.signal ?? closing)
+    const compare = (): Promise<readonly NodeId[]> => compareRunning(this.#parts, workload, options.signal ?? closing)
+    let compared = comparesAll ? await compare() : undefined
+    const prepareOn = async (target: NodeId): Promise<FleetMigrationReport> => {
+      const check = (): Promise<void> => this.#requireTarget(workload, target)
+      const announce = (signal: AbortSignal): Promise<void> => check().then(() => this.#announce(workload, target, signal, true))
+      await check()
+      if (!this.#isKeeper(workload, target)) compared ??= await compare()
+      const { memoryBytes } = await here.stats()
+      const kept = await standbys
+        .keep(here, target, { ...options, memoryBytes, compared, check, announce })
+        .catch((error: unknown) => Promise.reject(this.#reworded(error, workload, target)))
+      const { epoch = 0 } = ownership.known(workload) ?? {}
+      return { workload, from: this.#self, to: target, epoch, totalMs: clock.monotonicMs() - startedMs, pausedMs: 0, ...kept }
+    }
+    if (to !== undefined && !scheduler.isAuto(to)) return prepareOn(await this.peerAt(to, options.signal))
+    return this.#onBestNode(here, { toUntrusted }, prepareOn)
   }
 
   /** Finds the name of a node that is given by its name or its address. */
@@ -126,20 +164,30 @@ export class Mover {
     )
   }
 
-  async #moveAway(
+  async #moveAway(here: HostedWorkload, options: MigrateOptions, choice: MoveAwayOptions): Promise<NodeMigrationReport> {
+    const { skipsComparison = false } = choice
+    const report = await this.#onBestNode(here, choice, (node) =>
+      this.#migrateTo(here, node, options, { asksFirst: true, skipsComparison }),
+    )
+    await this.#parts.scheduler.awaitNews(here.id, report.to)
+    return report
+  }
+
+  async #onBestNode<Report>(
     here: HostedWorkload,
-    options: MigrateOptions,
-    { failed = new Map(), skipsComparison = false, toUntrusted = false }: MoveAwayOptions,
-  ): Promise<NodeMigrationReport> {
+    { failed = new Map(), toUntrusted = false }: MoveAwayOptions,
+    attempt: (node: NodeId) => Promise<Report>,
+  ): Promise<Report & { readonly placement: PlacementChoice }> {
     const { ownership, room } = this.#parts
     const workload = here.id
     const { demand, ...rest } = room.needsOf(workload)
     const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
-    const moveTo = (node: NodeId): Promise<MigrationReport> => this.#migrateTo(here, node, options, { asksFirst: true, skipsComparison })
     const task = { workload, needs, from: this.#self, keepers: ownership.known(workload)?.keepers, toUntrusted }
-    const report = await this.#parts.scheduler.onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), moveTo)
-    await this.#parts.scheduler.awaitNews(workload, report.to)
-    return report
+    return this.#parts.scheduler.onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), attempt)
+  }
+
+  #isKeeper(workload: WorkloadId, node: NodeId): boolean {
+    return this.#parts.ownership.known(workload)?.keepers?.includes(node) === true
   }
 
   /** Refuses a node that may not get the workload's state. */
@@ -157,21 +205,13 @@ export class Mover {
     await this.#parts.scheduler.requireDomain({ workload, needs: room.needsOf(workload) }, target)
   }
 
-  async #migrateTo(
-    workload: HostedWorkload,
-    target: NodeId,
-    options: MigrateOptions,
-    { asksFirst = false, skipsComparison = false } = {},
-  ): Promise<MigrationReport> {
-    const { calls, closing, counter, migrator, network, progress, publisher, room, view } = this.#parts
-    await this.#requireTarget(workload.id, target)
-    // A move to a replica keeps all copies, and they are compared afterwards. Any other gives one up as soon as it has ended.
-    if (!skipsComparison && !this.#parts.ownership.known(workload.id)?.keepers?.includes(target))
-      await compareRunning(this.#parts, workload.id, options.signal ?? closing)
-    const uses = this.#parts.table.programs.usesOf(workload.id)
+  /** Tells the target what the workload needs, so that it refuses early or reserves that. */
+  async #announce(workload: WorkloadId, target: NodeId, signal: AbortSignal | undefined, asksFirst: boolean): Promise<void> {
+    const { network, room, view } = this.#parts
+    const uses = this.#parts.table.programs.usesOf(workload)
     if (uses.length > 0 && view.supports(target, 'effect-checks'))
-      await this.#parts.scheduler.ask(target, { kind: 'effects', workload: workload.id, uses }, options.signal)
-    const needs = room.needsOf(workload.id)
+      await this.#parts.scheduler.ask(target, { kind: 'effects', workload, uses }, signal)
+    const needs = room.needsOf(workload)
     if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
       // Only a node's greeting tells whether it understands the question.
       const { fleet, greetings } = network
@@ -182,11 +222,32 @@ export class Mover {
         // Only its record tells whether the node would keep the demand.
         await view.until(() => view.isMember(target), GREETING_WAIT_MS)
         const why = whyUnable(view.metadata(target)?.kinds, needs)
-        if (why !== undefined) throw noRoom(workload.id, { [target]: why })
+        if (why !== undefined) throw noRoom(workload, { [target]: why })
       }
       if (view.isMember(target) || greetings.fleets.get(target) === fleet)
-        await this.#parts.scheduler.ask(target, { kind: 'expect', workload: workload.id, needs }, options.signal)
+        await this.#parts.scheduler.ask(target, { kind: 'expect', workload, needs }, signal)
     }
+  }
+
+  #reworded(error: unknown, workload: WorkloadId, target: NodeId): unknown {
+    const { kinds, room, view } = this.#parts
+    if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) return reworded(error, whyNoLink(view, this.#self, target))
+    // A driver with disks speaks of files and of "the target", and does not know the name of its node.
+    if (kinds.find(room.needsOf(workload).kind)?.disks === undefined || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) return error
+    return reworded(error, `the target ${target} refuses ${workload}: ${error.message}`)
+  }
+
+  async #migrateTo(
+    workload: HostedWorkload,
+    target: NodeId,
+    options: MigrateOptions,
+    { asksFirst = false, skipsComparison = false } = {},
+  ): Promise<MigrationReport> {
+    const { calls, closing, counter, migrator, progress, publisher, view } = this.#parts
+    await this.#requireTarget(workload.id, target)
+    // A move to a replica keeps all copies, and they are compared afterwards. Any other gives one up as soon as it has ended.
+    if (!skipsComparison && !this.#isKeeper(workload.id, target)) await compareForOrder(this.#parts, workload.id, options.signal ?? closing)
+    await this.#announce(workload.id, target, options.signal, asksFirst)
     closing.throwIfAborted()
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
       if (trace !== undefined && view.isAlive(target) && view.supports(target, 'traces'))
@@ -203,12 +264,7 @@ export class Mover {
             return options.onProgress?.(now)
           },
         })
-        .catch((error: unknown) => {
-          if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) throw reworded(error, whyNoLink(view, this.#self, target))
-          // A driver with disks speaks of files and of "the target", and does not know the name of its node.
-          if (this.#parts.kinds.find(needs.kind)?.disks === undefined || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
-          throw reworded(error, `the target ${target} refuses ${workload.id}: ${error.message}`)
-        })
+        .catch((error: unknown) => Promise.reject(this.#reworded(error, workload.id, target)))
     })
   }
 }

@@ -119,8 +119,16 @@ export function checkRunOptions(options: RunOptions): void {
 
 export function checkDrainOptions(options: DrainOptions): void {
   refuseDryRun(options)
-  checkEach(options, { toUntrusted: checkBoolean, timeoutMs: amount, shutdownTimeoutMs: amount, onProgress: checkFunction })
+  checkEach(options, {
+    prepare: checkBoolean,
+    toUntrusted: checkBoolean,
+    timeoutMs: amount,
+    shutdownTimeoutMs: amount,
+    onProgress: checkFunction,
+  })
   checkSignal(options.signal)
+  if (options.prepare && (options.only ?? options.shutdownTimeoutMs ?? undefined) !== undefined)
+    throw new RangeError('prepare goes with neither "only" nor "shutdownTimeoutMs": give those to the drain that follows')
   if ((options.shutdownTimeoutMs ?? 0) > 86_400_000) throw new RangeError('shutdownTimeoutMs must be at most a day')
   if (!['durable', 'copies'].includes(options.only ?? 'durable'))
     throw new RangeError(`only must be 'durable', or 'copies', or be left out`)

@@ -336,6 +336,7 @@ function workloadsHere(
       demand,
       ...withoutUndefined({
         migration,
+        standby: own?.standby,
         from,
         kind,
         outlivesNode,

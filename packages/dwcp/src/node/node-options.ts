@@ -20,7 +20,15 @@ import type { MigrateOptions, MigrationLimits, PrefetchOptions, PrefetchReport }
 import type { WorkloadClient } from '../connect-client.js'
 import type { NodeExtensions } from '../extensions/node-extensions.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
-import type { FleetOrderOptions, NodeFleet, NodeMigrationReport, NodeResources, StopOptions } from '../fleet/fleet-types.js'
+import type {
+  FleetMigrationReport,
+  FleetOrderOptions,
+  NodeFleet,
+  NodeMigrationReport,
+  NodeResources,
+  PrepareOptions,
+  StopOptions,
+} from '../fleet/fleet-types.js'
 import type { NodeRights } from '../fleet/rights.js'
 import type { KindOptions } from '../kinds/kinds.js'
 import type { EffectOptions, ProgramClient } from '../kinds/programs/calls/program-types.js'
@@ -198,6 +206,12 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   workload(id: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   /** The program of that name, while it is on this node. */
   workload(id: WorkloadId): NodeWorkload | undefined
+  /**
+   * Only prepares the move of a machine that runs here, and resolves when `to` has its memory. That standby is kept current for
+   * `limits.standbyMs`, and a `migrate` to that node then only switches over (docs/reference/prepared-moves.md).
+   * @throws `ERR_MIGRATION_UNSUPPORTED` for other workloads, `ERR_MACHINE_STATE` while it stands still or is busy; otherwise as a move.
+   */
+  migrate(workload: WorkloadId, to: NodeId | Address, options: PrepareOptions): Promise<FleetMigrationReport>
   /**
    * Moves a workload that runs here. `to` is a peer's name or address, or `auto` for the best other node of the fleet.
    * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_NO_ROOM`; otherwise as `migrate` of @dwcp/migration.

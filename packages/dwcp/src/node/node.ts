@@ -1,9 +1,11 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
 import { checkBoolean, checkBytes, checkInteger, checkString, refuseUnknown } from '@dwcp/base'
-import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
+import { type Address, DwcpError, encodeEnding, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
+import type { MigrateOptions } from '@dwcp/migration'
 import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
+import type { FleetMigrationReport, NodeMigrationReport, PrepareOptions } from '../fleet/fleet-types.js'
 import { kindOrDefault } from '../kinds/kind-names.js'
 import { type InlineParts, isMachineSpec, runMachine } from '../kinds/machines/inline-machines.js'
 import { SameImage } from '../kinds/machines/same-image.js'
@@ -77,7 +79,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const setDraining = (isDraining: boolean): void => {
     checkBoolean('isDraining', isDraining)
     room.isDraining = isDraining
-    if (!isDraining) durable.current?.keepers?.stopDraining()
+    if (isDraining) void migrator.dropStandbys('it is draining')
+    else durable.current?.keepers?.stopDraining()
     publisher.publish()
   }
   /** Lets a call fail with `ERR_CORE_CLOSED` if the node is closed already. */
@@ -113,13 +116,23 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     return sameImage.require(started, what, options)
   }
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
-  const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
+  function migrate(workload: WorkloadId, to: NodeId | Address, options: PrepareOptions): Promise<FleetMigrationReport>
+  function migrate(workload: WorkloadId, to: NodeId | Address, options?: MigrateOptions): Promise<NodeMigrationReport>
+  async function migrate(
+    workload: WorkloadId,
+    to: NodeId | Address,
+    options: MigrateOptions & { readonly prepare?: boolean } = {},
+  ): Promise<FleetMigrationReport> {
     checkString('workload', workload)
     checkTarget(to)
     checkMigrateOptions(options)
     refuseDryRun(options)
-    refuseUnknown('migrate', options, ['downtimeMs maxRounds exceedDowntime signal onProgress'])
-    return whileOpen(() => mover.migrate(workload, to, options))
+    refuseUnknown('migrate', options, ['downtimeMs maxRounds exceedDowntime prepare signal onProgress'])
+    checkBoolean('prepare', options.prepare ?? false)
+    if (!options.prepare) return whileOpen(() => mover.migrate(workload, to, options))
+    if (options.downtimeMs !== undefined || options.maxRounds !== undefined || options.exceedDowntime)
+      throw new RangeError('a preparation stops nothing: give the downtime and the rounds to the move that follows it')
+    return whileOpen(() => mover.prepare(workload, to, options))
   }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   function workloadOf(workload: WorkloadId): NodeWorkload | undefined
@@ -257,13 +270,14 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async drain(options = {}) {
       checkDrainOptions(options)
-      refuseUnknown('drain', options, ['only toUntrusted timeoutMs shutdownTimeoutMs signal onProgress'])
+      refuseUnknown('drain', options, ['only prepare toUntrusted timeoutMs shutdownTimeoutMs signal onProgress'])
       closing.throwIfAborted()
+      const all = { ...context, ...parts.runtime, ...parts.fleet }
+      if (options.prepare) return new (await import('./drain.js')).Drain(all, options).prepare()
       const wasDraining = room.isDraining
       if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = true
       setDraining(true)
       try {
-        const all = { ...context, ...parts.runtime, ...parts.fleet }
         const [{ Drain }, { HostShutdown }] = await Promise.all([import('./drain.js'), import('./host-shutdown.js')])
         const drain = (): Promise<DrainReport> => new Drain(all, options).run()
         return await (options.shutdownTimeoutMs === undefined ? drain() : new HostShutdown(all, options).run(drain))

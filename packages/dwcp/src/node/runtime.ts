@@ -22,6 +22,7 @@ import {
   type MigrationPhase,
   type MigrationProgress,
   type Migrator,
+  resolveLimits,
 } from '@dwcp/migration/host'
 import type { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
@@ -47,6 +48,7 @@ import { deleteEndedBaselines } from '../workloads/ended-baselines.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
 import type { NodeCounter } from '../workloads/node-counts.js'
 import { openPausedCopies } from '../workloads/paused-copies.js'
+import { Standbys } from '../workloads/standbys.js'
 import { WorkloadTable } from '../workloads/workload-table.js'
 import type { NodeGroup } from './node-group.js'
 import type { NodeChange, NodeOptions } from './node-options.js'
@@ -87,6 +89,7 @@ export interface Runtime extends AsyncDisposable {
   readonly queue: NodeQueue
   readonly durable: LazyDurable
   readonly migrator: Migrator
+  readonly standbys: Standbys
   readonly codec: Pick<PageCodec, 'forget'>
   /** Whether the link to a peer is fast enough for a pipe. */
   readonly usesPipe: (peer: NodeId) => boolean
@@ -122,6 +125,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     ...common,
     address: (node) => peers.lookup(node)[0],
     phase: (workload) => migrator.phase(workload),
+    standby: (workload) => standbys.status(workload),
     isArriving: (workload) => migrator.arrival(workload) !== undefined,
     kind: (workload) => room.needsOf(workload).kind,
     warnings: (workload) => hooks.warningsOf?.(workload),
@@ -147,6 +151,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       group,
       groupNames: options.group,
       activity: context.activity,
+      standbys: (): Migrator => migrator,
       probeDisks: () => context.diskWatch.syncNow(),
       transport,
       usesPipe,
@@ -189,6 +194,8 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     logger,
     ...withoutUndefined({ limits: options.limits }),
   })
+  const standbys = new Standbys({ ...common, migrator, standbyMs: resolveLimits(options.limits ?? {}).standbyMs })
+  phases.follow(({ workload, phase }) => phase !== undefined && standbys.end(workload, 'it is migrating'))
   const isForbidden = (workload: WorkloadId): boolean =>
     rules.whyNotOn(workload, id) !== undefined && !table.has(workload) && migrator.phase(workload) === undefined
   void deleteEndedBaselines(
@@ -196,13 +203,14 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     () => ownership.allKnown().filter((one) => one.ended !== undefined || isForbidden(one.workload)),
     context,
   )
-  room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
+  room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined || migrator.keepsStandby(workload))
   const parts = {
     ownership,
     table,
     queue,
     durable,
     migrator,
+    standbys,
     codec: baselines,
     usesPipe,
     relay,

@@ -20,7 +20,7 @@ import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
 interface SchedulerParts
   extends Pick<NodeContext, 'domains' | 'flags' | 'group' | 'kinds' | 'network' | 'room' | 'rules'>,
-    Pick<Runtime, 'durable' | 'ownership' | 'table'> {
+    Pick<Runtime, 'durable' | 'ownership' | 'standbys' | 'table'> {
   readonly view: FleetView
   readonly calls: FleetCalls
 }
@@ -48,7 +48,10 @@ export class Scheduler {
     return domain === undefined ? !this.#parts.domains.isUntrusted(this.#self) : domain === 'trusted'
   }
 
-  /** Tries the nodes from the best to the worst. Each checks its room itself, since what is known of it here may be a moment old. */
+  /**
+   * Tries the nodes from the best to the worst. Each checks its room itself, since what is known of it here may be a moment old. One that
+   * has a standby comes first, although it may look full by that.
+   */
   async onBestNode<T>(
     task: Pick<PlacementRequest, 'from' | 'keepers' | 'workload'> & { readonly needs: Needs; readonly toUntrusted?: boolean },
     refused: Map<NodeId, string>,
@@ -67,7 +70,12 @@ export class Scheduler {
     }
     // Ends when `chooseNode` throws at the latest, since each turn rules out a node.
     for (;;) {
-      const placement = chooseNode(options, request, view.nodes(), (id) => refused.get(id) ?? ruledOut(id))
+      const whyNot = (id: NodeId): string | undefined => refused.get(id) ?? ruledOut(id)
+      const prepared = this.#parts.standbys.status(task.workload)?.to
+      const placement =
+        prepared !== undefined && view.isAlive(prepared) && whyNot(prepared) === undefined
+          ? { node: prepared, reason: `${prepared} has its standby`, refused: {} }
+          : chooseNode(options, request, view.nodes(), whyNot)
       try {
         const why = !task.toUntrusted && this.#staysTrusted(task.needs) ? await domains.whyNotTrusted(placement.node) : undefined
         if (why !== undefined) throw noRoom(task.workload, { [placement.node]: why })

@@ -9,16 +9,17 @@ import { throttle } from './entry/throttle.js'
 
 const SPECS_WAIT_MS = 3_000
 
-const Options = v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag })
+const Options = v.object({ timeoutMs: v.optional(Amount), toUntrusted: Flag, prepare: Flag })
 const Report = Described('DrainReport')
 const Progress = Described('DrainProgress')
 
 /** The operations that empty a node, and open it again. */
 export const DRAIN_OPERATIONS: Operations = {
   drain: operation({
-    summary: 'Moves all workloads and copies away from this node, or from another `node` of its Raft group. Events tell the progress.',
+    summary:
+      'Moves all workloads and copies away from this node, or from another `node` of its Raft group. With `prepare` it only prepares the moves of the machines. Events tell the progress.',
     ...ADMINISTER,
-    newArguments: ['node'],
+    newArguments: ['node', 'prepare'],
     args: v.object({ ...Options.entries, node: v.optional(Text) }),
     result: Report,
     events: Progress,
@@ -31,7 +32,7 @@ export const DRAIN_OPERATIONS: Operations = {
   }),
 
   undrain: operation({
-    summary: 'Lets this node take workloads and copies again, or another `node` of its Raft group.',
+    summary: 'Lets this node take workloads and copies again, or another `node` of its Raft group. Its prepared moves end.',
     ...ADMINISTER,
     newArguments: ['node'],
     args: v.object({ node: v.optional(Text) }),
@@ -71,10 +72,10 @@ export const DRAIN_PEER_OPERATIONS: Operations = {
 }
 
 function drain(options: v.InferOutput<typeof Options>, { emit, node, signal }: OperationContext<object>): Promise<object> {
-  return node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved }) => moved.length) })
+  return node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved, prepared = moved }) => prepared.length) })
 }
 
-async function undrain({ context: { clock, rules }, node, signal }: OperationContext): Promise<void> {
+async function undrain({ context: { clock, rules }, node, runtime, signal }: OperationContext): Promise<void> {
   // A node that has restarted without a majority knows no specs, and obeys none.
   await unlessLate(clock, SPECS_WAIT_MS, rules.refresh('', signal))
   signal.throwIfAborted()
@@ -83,19 +84,21 @@ async function undrain({ context: { clock, rules }, node, signal }: OperationCon
       details: { node: node.id, reason: 'declared' },
     })
   node.fleet.setDraining(false)
+  runtime.standbys.end(undefined, 'the drain was undone')
 }
 
 async function passOn(node: NodeId, request: FleetRequest, context: OperationContext, onEvent?: (event: object) => void): Promise<unknown> {
   const { calls, scheduler, view } = context.fleet
   if (view.member(node) === undefined) throw scheduler.unknownNode(node)
   requireRaft(node, context)
-  if (!view.supports(node, 'followed-calls')) {
-    const message = `the older version of ${node} takes no "${request.kind}" from other nodes: upgrade it, or run the command there`
+  const isPreparation = 'prepare' in request && request.prepare
+  if (!view.supports(node, isPreparation ? 'prepared-drains' : 'followed-calls')) {
+    const message = `the older version of ${node} takes no "${isPreparation ? 'prepare' : request.kind}" from other nodes: upgrade it, or run the command there`
     throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node } })
   }
   const result = await calls.call(node, request, context.signal, onEvent)
   // The caller's next command should find the change here.
-  await view.until(() => view.member(node)?.isDraining === (request.kind === 'drain'), NEWS_WAIT_MS)
+  if (!isPreparation) await view.until(() => view.member(node)?.isDraining === (request.kind === 'drain'), NEWS_WAIT_MS)
   return result
 }
 

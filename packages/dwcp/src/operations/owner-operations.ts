@@ -30,31 +30,39 @@ const Upgrade = v.object({
 export const OWNER_OPERATIONS: Operations = {
   'fleet-migrate': operation({
     summary:
-      'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. Events tell the progress within the fleet.',
+      'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. With `prepare` it only gives that node a standby of a machine, so that the later move only switches over. Events tell the progress within the fleet.',
     ...DEPLOY,
-    args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag }),
+    args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag, prepare: Flag }),
+    newArguments: ['prepare'],
     result: ReportSchema,
     events: Described('MigrationProgress'),
     forwarding: {
       isForOff: true,
-      async request({ workload, to, ...options }, _context, owner) {
+      async request({ workload, to, prepare: _new, ...options }, _context, owner) {
         requireMove(workload, owner, to)
         return { kind: 'migrate', workload, to, ...withoutUndefined(options) }
       },
-      isPublished: ({ to }, { fleet: { disks, view }, workload }) =>
-        !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
+      isPublished: ({ standby, to }, { fleet: { disks, view }, workload }) =>
+        standby
+          ? view.holders(workload).some((one) => one.standby?.endsMs === standby.endsMs)
+          : !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
     },
-    async handle({ workload, to, epoch: _checked, ...options }, { emit, fleet: { scheduler, targets, view }, node, signal }) {
+    async handle({ workload, to, prepare, epoch: _checked, ...options }, { emit, fleet: { scheduler, targets, view }, node, signal }) {
       requireMove(workload, node.id, to)
       const order = { ...withoutUndefined(options), signal }
+      if (prepare && to.includes(':'))
+        throw new DwcpError('ERR_CORE_UNSUPPORTED', `a move can be prepared only to a node of the fleet, and "${to}" names none`)
       const leaving = targets.migrate(workload, to, order)
       if (leaving !== undefined) return leaving
       // Only names are accepted, so that no other node can make this one dial an address of its choice.
       if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw unknownScheme(node.id, to) ?? scheduler.unknownNode(to)
       try {
-        return v.parse(ReportSchema, await node.migrate(workload, to, { ...order, onProgress: throttle(emit, ({ phase }) => phase) }))
+        return v.parse(
+          ReportSchema,
+          await node.migrate(workload, to, { ...order, ...(prepare && { prepare }), onProgress: throttle(emit, ({ phase }) => phase) }),
+        )
       } catch (error) {
-        if (to !== 'auto' || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+        if (to !== 'auto' || prepare || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
         return targets.overflow(workload, order, error)
       }
     },

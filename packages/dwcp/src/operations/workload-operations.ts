@@ -139,9 +139,18 @@ export const WORKLOAD_OPERATIONS: Operations = {
   }),
 
   migrate: operation({
-    summary: 'Moves a workload of this node to a name, an address or `auto`. Events tell the progress.',
+    summary:
+      'Moves a workload of this node to a name, an address or `auto`. With `prepare` it only gives that node a standby of a machine, and has the result of `fleet-migrate`. Events tell the progress.',
     ...ADMINISTER,
-    args: v.object({ workload: Text, to: Text, downtimeMs: v.optional(Amount), maxRounds: v.optional(Count), exceedDowntime: Flag }),
+    args: v.object({
+      workload: Text,
+      to: Text,
+      downtimeMs: v.optional(Amount),
+      maxRounds: v.optional(Count),
+      exceedDowntime: Flag,
+      prepare: Flag,
+    }),
+    newArguments: ['prepare'],
     result: Described('NodeMigrationReport'),
     events: Described('MigrationProgress'),
     async handle({ workload, to, ...options }, { emit, fleet, node, signal }) {
@@ -151,7 +160,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
         onProgress: throttle(emit, ({ phase }) => phase),
       })
       // The next command looks for the workload in this node's view of the fleet.
-      if (!report.isOff) await fleet.scheduler.awaitNews(workload, report.to)
+      if (!report.isOff && !options.prepare) await fleet.scheduler.awaitNews(workload, report.to)
       return report
     },
   }),

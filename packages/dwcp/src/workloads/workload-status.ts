@@ -44,6 +44,21 @@ export type WorkloadActivity = Extract<WorkloadStatusName, 'starting' | 'stoppin
  */
 export type WorkloadState = 'running' | 'leaving' | 'settling' | 'moved' | 'ended' | 'waiting'
 
+/** A move that is prepared, and what that costs. */
+export interface StandbyStatus {
+  readonly to: NodeId
+  /** `copying` until its first round has arrived. It is `waiting` while it has given way to other work, and is then sent anew. */
+  readonly state: 'copying' | 'ready' | 'waiting'
+  /** The memory of its guest, which it takes on its target. */
+  readonly memoryBytes: number
+  /** What it has sent so far. */
+  readonly wireBytes: number
+  /** What it has sent on average since it became ready. */
+  readonly bytesPerSecond: number
+  /** When it ends by itself, in ms since 1970. Absent until it has been ready. */
+  readonly endsMs?: number
+}
+
 /** How one workload does and where it is, as far as this node knows. */
 export interface WorkloadStatus {
   readonly id: WorkloadId
@@ -57,6 +72,8 @@ export interface WorkloadStatus {
   /** Present if it has ended. Programs decide by this, since `reason` is a sentence for people. */
   readonly cause?: EndCause
   readonly phase?: MigrationPhase
+  /** Present while the move of a machine that is here is prepared. */
+  readonly standby?: StandbyStatus
   /** The kind of a workload that is here. Absent for a WebAssembly program. */
   readonly kind?: string
   /** Set for a workload here that runs on when the node closes. */

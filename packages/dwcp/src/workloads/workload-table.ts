@@ -59,6 +59,7 @@ interface TableParts {
   readonly address: (node: NodeId) => Address | undefined
   /** The phase of a workload's migration to another node. */
   readonly phase: (workload: WorkloadId) => MigrationPhase | undefined
+  readonly standby?: (workload: WorkloadId) => WorkloadStatus['standby']
   readonly isArriving: (workload: WorkloadId) => boolean
   readonly kind: (workload: WorkloadId) => string | undefined
   readonly declaredStop: (kind: string | undefined) => DriverCapabilities['stop']
@@ -363,8 +364,9 @@ export class WorkloadTable {
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
     const { condition, image, pending, restarts, whyEmulated } = workload
+    const told = { warnings: this.#parts.warnings?.(id), standby: this.#parts.standby?.(id) }
     const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition, image, pending, restarts, whyEmulated })
-    return { id, state, epoch, owner, ...details, ...withoutUndefined({ warnings: this.#parts.warnings?.(id) }), ...ofDurable }
+    return { id, state, epoch, owner, ...details, ...withoutUndefined(told), ...ofDurable }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

@@ -196,6 +196,7 @@ export async function moveChecked(
   to: Site,
   options: Parameters<DwcpNode['migrate']>[2] = {},
   wrap?: Site['hooks']['wrap'],
+  prepare?: () => Promise<void>,
 ): ReturnType<DwcpNode['migrate']> {
   let comparisons = 0
   to.hooks.wrap = (target, own = wrap?.(target)) => ({
@@ -213,6 +214,7 @@ export async function moveChecked(
       return digest
     },
   })
+  await prepare?.()
   const report = await from.node.migrate('vm', to.node.address, { downtimeMs: 10_000, ...options })
   expect(comparisons).toBe(1)
   return report

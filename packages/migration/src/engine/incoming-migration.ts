@@ -47,6 +47,7 @@ export interface IncomingParts {
   readonly target: DurableArrivalTarget
   /** The migration takes it over. */
   readonly pipe?: PipeReceiver | undefined
+  readonly isStandby?: boolean
 }
 
 /**
@@ -61,8 +62,10 @@ export class IncomingMigration {
   readonly outcome: Promise<Outcome>
   /** Settles together with `outcome`. */
   readonly finished: Promise<void>
+  readonly manifest: WorkloadManifest
+  /** Whether its move has yet to be ordered. Such a one never gets a whole state, and so can never run. */
+  isStandby: boolean
   readonly #context: MigrationContext
-  readonly #manifest: WorkloadManifest
   readonly #target: DurableArrivalTarget
   readonly #pipe: PipeReceiver | undefined
   readonly #abort = new AbortController()
@@ -82,7 +85,8 @@ export class IncomingMigration {
     this.migration = parts.migration
     this.from = parts.from
     this.workload = parts.manifest.workload
-    this.#manifest = parts.manifest
+    this.manifest = parts.manifest
+    this.isStandby = parts.isStandby === true
     this.#target = parts.target
     this.#pipe = parts.pipe
     this.#lastHeardMs = context.clock.monotonicMs()
@@ -92,7 +96,7 @@ export class IncomingMigration {
   }
 
   get baselines(): readonly string[] {
-    return heldBy(this.#context, { manifest: this.#manifest, target: this.#target, pipe: this.#pipe })
+    return heldBy(this.#context, { manifest: this.manifest, target: this.#target, pipe: this.#pipe })
   }
 
   get takenFrames(): number {
@@ -108,7 +112,7 @@ export class IncomingMigration {
   async receive(frames: AsyncIterable<Uint8Array>): Promise<void> {
     if (this.#receiving) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `the state of migration ${this.migration} was sent twice`)
     this.#receiving = true
-    const decoder = this.#context.codec.decoder({ workload: this.workload, regions: this.#manifest.regions })
+    const decoder = this.#context.codec.decoder({ workload: this.workload, regions: this.manifest.regions })
     // The source gives up by itself if a reply does not reach it.
     const replying = { onFailure: (error: unknown) => this.cancel(error), onReply: () => this.heard(), signal: this.#abort.signal }
     sendReplies(this.#context, { from: this.from, migration: this.migration, target: this.#target }, replying).catch(() => undefined)
@@ -161,8 +165,10 @@ export class IncomingMigration {
     const pipe = this.#pipe
     for await (const frame of untilAborted(frames, signal)) {
       const run = pipe && decodePipeRun(frame)
-      const chunks = run ? [await pipe.receive(run, { manifest: this.#manifest, target }, signal)] : await decode(frame)
+      const chunks = run ? [await pipe.receive(run, { manifest: this.manifest, target }, signal)] : await decode(frame)
       for (const chunk of chunks) {
+        if (this.isStandby && (chunk.kind === 'stopped' || chunk.kind === 'final'))
+          throw new DwcpError('ERR_MIGRATION_PROTOCOL', `the last round of ${this.workload} comes before its standby was adopted`)
         if (chunk.kind === 'final') expected.push(chunk.digest)
         using _call = this.#callDriver()
         yield chunk
@@ -207,7 +213,8 @@ export class IncomingMigration {
   async #discard(error: unknown): Promise<Outcome> {
     const { closing, logger } = this.#context
     const { workload, from } = this
-    logger.warn({ workload, from, error }, 'the incoming migration failed: the workload does not start on this node')
+    if (this.isStandby) logger.info({ workload, from, reason: reasonOf(error) }, 'a standby on this node has ended')
+    else logger.warn({ workload, from, error }, 'the incoming migration failed: the workload does not start on this node')
     const mayOwn = this.#granted && closing.aborted
     const freed = mayOwn && this.#target.detach ? this.#target.detach() : this.#target.discard()
     await freed.catch((cause: unknown) => logger.error({ workload, cause }, 'the received state could not be freed'))
@@ -238,7 +245,7 @@ export class IncomingMigration {
       await onIncoming({ workload, grant: active, from: this.from })
       return { outcome: 'running' }
     } catch (error) {
-      if (isDurable(this.#manifest)) {
+      if (isDurable(this.manifest)) {
         await workload?.release(active)
         return this.#discard(error)
       }

@@ -1,4 +1,4 @@
-import { Deferred, isSystemError, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
+import { Deferred, freeMemoryBytes, isSystemError, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -39,12 +39,17 @@ export interface IncomingMigrationsOptions {
   readonly isLeaving: (workload: WorkloadId) => boolean
 }
 
+type PrepareQuestion = Extract<MigrationQuestion, { question: 'prepare' | 'standby' }>
+
 /** An incoming migration whose target is still being prepared. */
 interface Preparing {
   readonly migration: string
   readonly from: NodeId
+  readonly isStandby: boolean
   /** What the target will probably answer. It resolves to undefined if the target does not say so ahead of time. */
   readonly preview: Deferred<{ readonly have: readonly string[] } | undefined>
+  /** Resolves when the target has been prepared, or freed again. */
+  readonly finished: Promise<void>
   cancel(reason: unknown): void
 }
 
@@ -64,16 +69,27 @@ export class IncomingMigrations {
   }
 
   workloads(): readonly WorkloadId[] {
-    return [...this.#incoming.keys()]
+    return [...this.#incoming.values()].flatMap(({ isStandby, workload }) => (isStandby ? [] : [workload]))
   }
 
   get isBusy(): boolean {
-    return this.#incoming.size + this.#preparing.size > 0
+    return [...this.#incoming.values(), ...this.#preparing.values()].some(({ isStandby }) => !isStandby)
   }
 
   /** Settles when the incoming migration of `workload` is over. Undefined if there is none. */
   finished(workload: WorkloadId): Promise<void> | undefined {
-    return this.#incoming.get(workload)?.finished
+    return this.keepsStandby(workload) ? undefined : this.#incoming.get(workload)?.finished
+  }
+
+  keepsStandby(workload: WorkloadId): boolean {
+    return (this.#incoming.get(workload) ?? this.#preparing.get(workload))?.isStandby === true
+  }
+
+  async dropStandbys(why: string, only?: WorkloadId): Promise<void> {
+    const all = [...this.#incoming, ...this.#preparing].filter(([id, { isStandby }]) => isStandby && (only ?? id) === id)
+    for (const [id, each] of all)
+      each.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${this.#context.self} has dropped the standby of ${id}, since ${why}`))
+    await Promise.all(all.map(([, { finished }]) => finished))
   }
 
   /** @throws `ERR_MIGRATION_CANCELLED` if there is no such migration any more */
@@ -85,7 +101,10 @@ export class IncomingMigrations {
     const from = principal.nodeId
     const question = parseMigrationQuestion(value)
     switch (question?.question) {
+      case 'adopt':
+        return this.#adopt(principal, question.migration)
       case 'prepare':
+      case 'standby':
         this.#context.closing.throwIfAborted()
         return this.#prepare(principal, question)
       case 'prefetch':
@@ -96,6 +115,7 @@ export class IncomingMigrations {
       case 'taken':
         return findIn(this.#incoming.values(), from, question.migration).takenFrames
       case 'sync':
+        if (this.#hasStandbys && freeMemoryBytes() < this.#context.limits.standbySpareBytes) void this.dropStandbys('it is short of memory')
         await findIn(this.#incoming.values(), from, question.migration).sync(question.frames)
         return {}
       case 'outcome':
@@ -127,7 +147,19 @@ export class IncomingMigrations {
     await this.#uninformed.wait()
   }
 
-  async #prepare(principal: Principal, question: Extract<MigrationQuestion, { question: 'prepare' }>): Promise<unknown> {
+  get #hasStandbys(): boolean {
+    return [...this.#incoming.values()].some(({ isStandby }) => isStandby)
+  }
+
+  async #adopt(principal: Principal, migration: string): Promise<unknown> {
+    const incoming = findIn(this.#incoming.values(), principal.nodeId, migration)
+    const { from, manifest, workload } = incoming
+    await this.#options.admit?.(workload, from, { manifest, isPrefetch: false, principal })
+    incoming.isStandby = false
+    return {}
+  }
+
+  async #prepare(principal: Principal, question: PrepareQuestion): Promise<unknown> {
     const { migration, manifest } = question
     const from = principal.nodeId
     const older = this.#incoming.get(manifest.workload)
@@ -145,15 +177,12 @@ export class IncomingMigrations {
     }
   }
 
-  #begin(
-    principal: Principal,
-    question: Extract<MigrationQuestion, { question: 'prepare' }>,
-    pipe: PipeReceiver | undefined,
-  ): Promise<unknown> {
+  #begin(principal: Principal, question: PrepareQuestion, pipe: PipeReceiver | undefined): Promise<unknown> {
     const { migration, epoch, manifest } = question
     const from = principal.nodeId
     const { workload } = manifest
-    return this.#admit(migration, { manifest, isPrefetch: false, principal }, async (driver, signal) => {
+    const isStandby = question.question === 'standby'
+    return this.#admit({ migration, isStandby }, { manifest, isPrefetch: false, principal }, async (driver, signal) => {
       const { durableTarget } = this.#options
       const target: DurableArrivalTarget =
         durableTarget && isDurable(manifest)
@@ -162,7 +191,8 @@ export class IncomingMigrations {
       const onLikely = (): void =>
         this.#preparing.get(workload)?.preview.resolve({ have: heldBy(this.#context, { manifest, target, pipe }) })
       await prepareTarget(target, manifest, signal, onLikely)
-      const incoming = new IncomingMigration(this.#context, { migration, from, manifest, target, pipe }, epoch, this.#options.onIncoming)
+      const parts = { migration, from, manifest, target, pipe, isStandby }
+      const incoming = new IncomingMigration(this.#context, parts, epoch, this.#options.onIncoming)
       onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
       this.#incoming.set(workload, incoming)
       this.#uninformed.add(incoming)
@@ -173,11 +203,17 @@ export class IncomingMigrations {
 
   #prefetch(principal: Principal, { manifest, migration, name }: Extract<MigrationQuestion, { question: 'prefetch' }>): Promise<unknown> {
     const { workload } = manifest
-    return this.#admit(migration, { manifest, isPrefetch: true, principal }, async (driver, signal) => {
+    return this.#admit({ migration, isStandby: false }, { manifest, isPrefetch: true, principal }, async (driver, signal) => {
+      const { durableTarget } = this.#options
       const made = driver.target()
-      const target = made.store && made
+      const grant = this.#context.ownership.targetConsents ? undefined : await this.#context.ownership.current(workload)
+      // Only the target of a durable workload knows this node's replica, whose disks need not be sent and stored again.
+      const isReplica = grant?.owner === principal.nodeId && grant.keepers?.includes(this.#context.self) === true
+      const target: DurableArrivalTarget | undefined =
+        made.store && (isReplica && durableTarget ? await durableTarget(grant, manifest.kind) : made)
       if (target !== undefined) await prepareTarget(target, manifest, signal)
       const prefetch = new IncomingPrefetch(this.#context, { migration, from: principal.nodeId, name, manifest, target })
+      onAbort(target?.abandoned, () => prefetch.cancel(target?.abandoned?.reason))
       this.#prefetches.set(workload, prefetch)
       void prefetch.finished.then(() => this.#prefetches.delete(workload))
       return { have: prefetch.baselines }
@@ -185,10 +221,17 @@ export class IncomingMigrations {
   }
 
   /** Checks that this node may receive a workload, and keeps others of its name out while `prepare` runs. */
-  async #admit<T>(migration: string, arrival: Arrival, prepare: (driver: WorkloadDriver, signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #admit<T>(
+    { isStandby, migration }: Pick<Preparing, 'isStandby' | 'migration'>,
+    arrival: Arrival,
+    prepare: (driver: WorkloadDriver, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     const { closing, drivers, ownership, limits, self } = this.#context
     const { kind, workload } = arrival.manifest
     const from = arrival.principal.nodeId
+    // Its source has given it up, and has not waited until it is freed.
+    const former = this.#incoming.get(workload) ?? this.#preparing.get(workload)
+    if (former?.isStandby && former.from === from) await this.dropStandbys(`${from} sends it anew`, workload)
     // An outgoing migration that is not settled still has its paused copy here. That one must be gone before the workload may come
     // back.
     if (this.#options.isLeaving(workload))
@@ -197,13 +240,17 @@ export class IncomingMigrations {
       })
     if (this.#incoming.has(workload) || this.#preparing.has(workload))
       throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is already arriving here`)
-    if (this.#incoming.size + this.#preparing.size + this.#prefetches.size >= limits.maxArrivals)
+    const alike = [...this.#incoming.values(), ...this.#preparing.values()].filter((each) => each.isStandby === isStandby).length
+    if (isStandby && alike >= limits.maxStandbys)
+      throw new DwcpError('ERR_MIGRATION_BUSY', `${self} keeps ${limits.maxStandbys} standbys already`, { retryable: true })
+    if (!isStandby && alike + this.#prefetches.size >= limits.maxArrivals)
       throw new DwcpError('ERR_MIGRATION_BUSY', `${limits.maxArrivals} workloads are migrating to this node already; try again later`, {
         retryable: true,
       })
     using abort = new LinkedAbort(closing)
     const preview: Preparing['preview'] = new Deferred()
-    this.#preparing.set(workload, { migration, from, preview, cancel: (reason) => abort.abort(reason) })
+    const over = new Deferred()
+    this.#preparing.set(workload, { migration, from, isStandby, preview, finished: over.promise, cancel: (reason) => abort.abort(reason) })
     try {
       const driver = drivers.get(kind)
       if (driver === undefined)
@@ -230,6 +277,7 @@ export class IncomingMigrations {
     } finally {
       this.#preparing.delete(workload)
       preview.resolve(undefined)
+      over.resolve()
     }
   }
 

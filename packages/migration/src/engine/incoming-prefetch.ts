@@ -4,7 +4,7 @@ import { heldBy, type IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
 import { sendReplies } from './replies.js'
 
-interface PrefetchParts extends Omit<IncomingParts, 'pipe' | 'target'> {
+interface PrefetchParts extends Omit<IncomingParts, 'isStandby' | 'pipe' | 'target'> {
   readonly name: Digest
   /** Undefined if the codec's baseline is all that is kept. */
   readonly target: WorkloadTarget | undefined

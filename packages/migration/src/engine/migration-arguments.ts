@@ -5,13 +5,15 @@ import type { MigrateOptions } from './migration-report.js'
 const UNBOUNDED = { min: 0, max: Number.POSITIVE_INFINITY }
 
 /** Fills in the limits that are not given. @throws TypeError, RangeError */
-export function resolveLimits(given: Partial<MigrationLimits> = {}): MigrationLimits {
+export function resolveLimits(given: Partial<MigrationLimits> = {}): Required<MigrationLimits> {
   checkObject('limits', given)
   const limits = { ...MIGRATION_LIMITS, ...withoutUndefined(given) }
-  for (const name of ['prepareTimeoutMs', 'stallTimeoutMs'] as const) checkPositive(`limits.${name}`, limits[name], { max: TIMER_MS_MAX })
+  for (const name of ['prepareTimeoutMs', 'stallTimeoutMs', 'standbyMs'] as const)
+    checkPositive(`limits.${name}`, limits[name], { max: TIMER_MS_MAX })
   checkNumber('limits.partingTimeoutMs', limits.partingTimeoutMs, { min: 0, max: TIMER_MS_MAX })
   for (const name of ['idleTimeoutMs', 'maxFrameBytes'] as const) checkPositive(`limits.${name}`, limits[name], UNBOUNDED)
-  for (const name of ['maxArrivals', 'queueBytes'] as const) checkNumber(`limits.${name}`, limits[name], UNBOUNDED)
+  for (const name of ['maxArrivals', 'maxStandbys', 'standbySpareBytes', 'queueBytes'] as const)
+    checkNumber(`limits.${name}`, limits[name], UNBOUNDED)
   return limits
 }
 

@@ -38,7 +38,7 @@ export interface MigrationContext {
   readonly logger: Logger
   /** Aborted when the node closes. */
   readonly closing: AbortSignal
-  readonly limits: MigrationLimits
+  readonly limits: Required<MigrationLimits>
 }
 
 /** Limits on the memory and the waiting times of migrations. */
@@ -53,6 +53,12 @@ export interface MigrationLimits {
   readonly stallTimeoutMs: number
   /** The most workloads that migrate to this node at the same time. @defaultValue 16 */
   readonly maxArrivals: number
+  /** The most standbys that this node keeps for others. They do not count as arrivals. @defaultValue 64 */
+  readonly maxStandbys?: number
+  /** How long a prepared move waits for its order. @defaultValue 600000 */
+  readonly standbyMs?: number
+  /** This node drops the standbys that it keeps when its host has less memory free. @defaultValue 134217728 */
+  readonly standbySpareBytes?: number
   /** The longest encoded frame that a node accepts, in bytes. @defaultValue 16777216 */
   readonly maxFrameBytes: number
   /** How much encoded state may wait for the transport, in bytes. @defaultValue 2097152 */
@@ -60,12 +66,15 @@ export interface MigrationLimits {
 }
 
 /** The default limits. */
-export const MIGRATION_LIMITS: MigrationLimits = {
+export const MIGRATION_LIMITS: Required<MigrationLimits> = {
   prepareTimeoutMs: 10_000,
   idleTimeoutMs: 30_000,
   stallTimeoutMs: 10_000,
   partingTimeoutMs: 2_000,
   maxArrivals: 16,
+  maxStandbys: 64,
+  standbyMs: 600_000,
+  standbySpareBytes: 128 * 1024 * 1024,
   maxFrameBytes: 16 * 1024 * 1024,
   queueBytes: 2 * 1024 * 1024,
 }

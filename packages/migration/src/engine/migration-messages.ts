@@ -4,7 +4,10 @@ import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from './pars
 
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
-  | { readonly question: 'prepare'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
+  /** With `standby`, the move has not been ordered yet. The target takes its last round only after `adopt`. */
+  | { readonly question: 'prepare' | 'standby'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
+  /** The move of a standby has been ordered. The target decides again whether it accepts the workload. */
+  | { readonly question: 'adopt'; readonly migration: string }
   /** Gets the answer to `prepare` ahead of time, when a refusal has become unlikely. */
   | { readonly question: 'preview'; readonly migration: string }
   /** The same as `prepare`, for a prefetch. The target keeps what it gets as the baseline `name`. */
@@ -109,8 +112,9 @@ const Manifest: v.GenericSchema<WorkloadManifest> = v.strictObject({
 
 export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
   v.variant('question', [
-    v.strictObject({ question: v.literal('prepare'), migration: Name, epoch: Count, manifest: Manifest }),
+    v.strictObject({ question: v.picklist(['prepare', 'standby']), migration: Name, epoch: Count, manifest: Manifest }),
     v.strictObject({ question: v.literal('prefetch'), migration: Name, name: DigestSchema, manifest: Manifest }),
+    v.strictObject({ question: v.literal('adopt'), migration: Name }),
     v.strictObject({ question: v.literal('preview'), migration: Name }),
     v.strictObject({ question: v.literal('taken'), migration: Name }),
     v.strictObject({ question: v.literal('sync'), migration: Name, frames: Count }),

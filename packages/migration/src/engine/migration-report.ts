@@ -75,6 +75,22 @@ export interface MigrationReport {
   readonly reusedBytes?: ReusedBytes
   /** How many connections of their own carried the pages, each with a native thread. Absent if they went through the session. */
   readonly lanes?: number
+  /**
+   * Present if the move was prepared: what had been sent before its order. The byte counts above include that, while `totalMs` and
+   * `rounds` begin at the order.
+   */
+  readonly prepared?: { readonly rawBytes: number; readonly wireBytes: number }
+}
+
+/** A move that is prepared. Its target keeps a standby of the workload, which a `migrate` to that node adopts. */
+export interface PreparedMove {
+  /** Resolves when the first round has arrived. Rejects with what has ended the standby before that. */
+  readonly warm: Promise<void>
+  /**
+   * Resolves with what has ended the standby, when its export is undone or a move has adopted it. `details.reason` of that error is
+   * `gave-way` if the workload was needed for other work, after which it can be prepared again.
+   */
+  readonly ended: Promise<unknown>
 }
 
 /** How to follow and how to cancel a prefetch. */

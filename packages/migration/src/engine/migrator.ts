@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { callListener, checkArray, checkObject, checkString, LinkedAbort, onAbort, reportThrown } from '@dwcp/base'
+import { callListener, checkArray, checkObject, checkString, LinkedAbort, onAbort, reportThrown, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -24,10 +24,11 @@ import { LeftBaselines } from './left-baselines.js'
 import { checkMigrateOptions, resolveLimits } from './migration-arguments.js'
 import { type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
-import type { MigrateOptions, MigrationPhase, MigrationReport, PrefetchOptions, PrefetchReport } from './migration-report.js'
+import type { MigrateOptions, MigrationPhase, MigrationReport, PrefetchOptions, PrefetchReport, PreparedMove } from './migration-report.js'
 import { TurnsByTarget } from './migration-turns.js'
 import { OutgoingMigration } from './outgoing-migration.js'
 import { sendPrefetch } from './outgoing-prefetch.js'
+import { OutgoingStandby } from './outgoing-standby.js'
 import { AwaitedReplies, REPLY_CHANNEL } from './replies.js'
 import { closedError, createRequestClient } from './request-client.js'
 import { askWhereabouts } from './workload-location.js'
@@ -93,6 +94,16 @@ export interface Migrator extends AsyncDisposable {
    */
   prefetch(workload: Workload, to: NodeId, options?: PrefetchOptions): Promise<PrefetchReport>
   /**
+   * Prepares a move: `to` gets a standby of `workload`, which is kept current until `signal` aborts. A `migrate` to that node adopts it,
+   * and one to another node ends it. Until then it has no phase, and counts as no migration on either node.
+   * @throws `ERR_MIGRATION_UNSUPPORTED` for a kind of workload that cannot be prepared, `ERR_MIGRATION_IN_PROGRESS`
+   */
+  standBy(workload: Workload, to: NodeId, options?: PrefetchOptions): PreparedMove
+  /** Whether this node keeps a standby of a workload of another node. */
+  keepsStandby(workload: WorkloadId): boolean
+  /** Ends the standbys that this node keeps, or `only` one. `why` follows the word "since". Resolves when they are freed. */
+  dropStandbys(why: string, only?: WorkloadId): Promise<void>
+  /**
    * Decides by the ownership record what becomes of a workload that has outlived an earlier process of this node, and resumes, releases
    * or closes it. Until then its phase is `settling`. One that was given away is kept until its new owner runs it, or is taken back.
    * @throws `ERR_MIGRATION_CLOSED`, in which case the workload is as it was.
@@ -135,6 +146,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const { self } = transport
   const outgoing = new Map<WorkloadId, OutgoingMigration | InterruptedMigration>()
   const prefetches = new Map<WorkloadId, { readonly abort: AbortController; readonly settled: Promise<unknown> }>()
+  const standbys = new Map<WorkloadId, { readonly standby: OutgoingStandby; readonly migration: OutgoingMigration }>()
   const turns = new TurnsByTarget()
   const closing = new AbortController()
   // Each migration and each question adds a listener, so that any number of them is right.
@@ -193,7 +205,8 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const closeAll = async (): Promise<void> => {
     const reason = closedError()
     closing.abort(reason)
-    await Promise.allSettled([incoming.close(reason), ...[...outgoing.values(), ...prefetches.values()].map(({ settled }) => settled)])
+    const exports = [...outgoing.values(), ...prefetches.values(), ...[...standbys.values()].map(({ migration }) => migration)]
+    await Promise.allSettled([incoming.close(reason), ...exports.map(({ settled }) => settled)])
     await context.leftBaselines.close()
     for (const part of [receiver, replyReceiver, requestClient]) part[Symbol.dispose]()
   }
@@ -224,8 +237,12 @@ export function createMigrator(options: MigratorOptions): Migrator {
         }
         const prefetch = prefetches.get(id)
         prefetch?.abort.abort(new DwcpError('ERR_MIGRATION_CANCELLED', `the prefetch has ended, since ${id} is migrating to ${to}`))
-        const parts = { workload, to, options: migrateOptions, turns: turns.to(to), onPhase, formerExport: prefetch?.settled }
-        const migration = new OutgoingMigration(context, parts)
+        const order = { options: migrateOptions, turns: turns.to(to), onPhase }
+        const prepared = standbys.get(id)
+        const adopted = prepared?.migration.to === to && prepared.migration.adopt(workload, order) ? prepared.migration : undefined
+        prepared?.standby.end(`it is migrating to ${to}`, 'moved')
+        const formerExport = prefetch?.settled ?? prepared?.standby.ended.promise
+        const migration = adopted ?? new OutgoingMigration(context, { ...order, workload, to, formerExport })
         outgoing.set(id, migration)
         report(id, migration.phase)
         const listener = onAbort(signal, giveUp)
@@ -246,10 +263,35 @@ export function createMigrator(options: MigratorOptions): Migrator {
           details: { workload: id },
         })
       using abort = new LinkedAbort(prefetchOptions.signal, closing.signal)
-      const sent = sendPrefetch(context, workload, to, { ...prefetchOptions, signal: abort.signal }).finally(() => prefetches.delete(id))
+      const { standby } = standbys.get(id) ?? {}
+      standby?.end('it gives way to a prefetch', 'gave-way')
+      const send = (): Promise<PrefetchReport> => sendPrefetch(context, workload, to, { ...prefetchOptions, signal: abort.signal })
+      const sent = (standby?.ended.promise.then(send) ?? send()).finally(() => prefetches.delete(id))
       prefetches.set(id, { abort, settled: sent.catch(() => undefined) })
       return await sent
     },
+    standBy(workload, to, { onProgress, signal } = {}) {
+      const { id } = workload
+      const details = { workload: id }
+      if (to === self) throw new RangeError(`${id} is on ${to} already`)
+      if (workload.standBy === undefined) {
+        const message = `the move of ${id} cannot be prepared, since it is no running virtual machine: move it at once, or prefetch it`
+        throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', message, { details })
+      }
+      requireIdle(id)
+      if (prefetches.has(id) || standbys.has(id))
+        throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${id} is being prefetched or prepared already`, { retryable: true, details })
+      const standby = new OutgoingStandby(context, id, signal)
+      // Until its order it takes no turn, for which other moves would wait.
+      const order = { options: withoutUndefined({ onProgress }), turns: new TurnsByTarget().to(to), onPhase: () => undefined }
+      const migration = new OutgoingMigration(context, { ...order, workload, to, standby })
+      // The caller learns of a failure from `ended`, or else from the `migrate` that has adopted it.
+      migration.settled.catch(() => undefined)
+      standbys.set(id, { standby, migration })
+      return { warm: standby.warm.promise, ended: standby.ended.promise.finally(() => standbys.delete(id)) }
+    },
+    keepsStandby: (workload) => incoming.keepsStandby(workload),
+    dropStandbys: (why, only) => incoming.dropStandbys(why, only),
     async recover(workload) {
       const { id } = workload
       requireIdle(id)

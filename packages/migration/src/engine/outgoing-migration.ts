@@ -6,6 +6,7 @@ import {
   type NodeId,
   type ObjectProgress,
   olderMessages,
+  type StandbyHold,
   type StateCodec,
   type Workload,
   type WorkloadManifest,
@@ -16,6 +17,7 @@ import { isDurable } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
 import type { MigrationTurns } from './migration-turns.js'
 import { OutgoingLanes } from './outgoing-lanes.js'
+import type { OutgoingStandby } from './outgoing-standby.js'
 import { PipeSender } from './pipe-sender.js'
 import { askHeldStates, cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
 import { REPLY_EXTENSION } from './replies.js'
@@ -29,14 +31,20 @@ const STARTED_BYTES = 1024 * 1024
 /** The failures of a pipe that the session does not share: a lane has broken or damaged a frame, or the target cannot use it. */
 const PIPE_FAILURES: readonly string[] = ['ERR_MIGRATION_PIPE', 'ERR_NATIVE_PEER_LOST', 'ERR_NATIVE_CORRUPT', 'ERR_NATIVE_UNAVAILABLE']
 
-export interface OutgoingMigrationParts {
-  readonly workload: Workload
-  readonly to: NodeId
+/** Who has asked for a migration, and on which terms. */
+export interface MigrationOrder {
   readonly options: MigrateOptions
   readonly turns: MigrationTurns
+  readonly onPhase: (phase: MigrationPhase) => void
+}
+
+export interface OutgoingMigrationParts extends MigrationOrder {
+  readonly workload: Workload
+  readonly to: NodeId
   /** Settles when the prefetch that this migration has cancelled is over, since a workload has one export at a time. */
   readonly formerExport?: Promise<unknown> | undefined
-  readonly onPhase: (phase: MigrationPhase) => void
+  /** Present if the move is only prepared. It is ordered by `adopt`. */
+  readonly standby?: OutgoingStandby | undefined
 }
 
 /** The source's side of one migration. Until ownership is offered, every failure leaves the workload running here. */
@@ -46,32 +54,54 @@ export class OutgoingMigration {
   readonly to: NodeId
   phase: MigrationPhase = 'preparing'
   readonly #context: MigrationContext
-  readonly #parts: OutgoingMigrationParts
+  #parts: OutgoingMigrationParts
   readonly #handover: Handover
-  readonly #startedMs: number
-  readonly #downtimeMs: number
+  #startedMs: number
   readonly #hasLeft = new Deferred<boolean>()
   #sender: StateSender | undefined
+  #hold: StandbyHold | undefined
+  /** Present once a standby has been ordered. */
+  #adoption: (Required<Pick<MigrationReport, 'prepared'>> & { readonly checked: Promise<void> }) | undefined
+  #manifest: Promise<WorkloadManifest> | undefined
 
   constructor(context: MigrationContext, parts: OutgoingMigrationParts) {
-    const { workload, to, options } = parts
+    const { workload, to } = parts
     this.#context = context
     this.#parts = parts
     this.to = to
     this.#handover = new Handover(context, workload, to, (phase) => this.#notify(phase))
     this.#startedMs = context.clock.monotonicMs()
-    this.#downtimeMs = options.downtimeMs ?? workload.timing?.downtimeMs ?? 100
     this.settled = this.#run()
   }
 
+  /** Orders the move of a standby. @returns false if it is none, or has not begun or is ending */
+  adopt(workload: Workload, order: MigrationOrder): boolean {
+    const { standby } = this.#parts
+    if (!standby || standby.signal.aborted || !this.#hold || !this.#manifest || workload !== this.#parts.workload) return false
+    const { rawBytes = 0, wireBytes = 0 } = this.#sender?.progress ?? {}
+    this.#adoption = { prepared: { rawBytes, wireBytes }, checked: this.#hold.adopt(this.#manifest) }
+    // The end of the round tells of a failure.
+    this.#adoption.checked.catch(() => undefined)
+    this.#parts = { ...this.#parts, ...order }
+    this.#startedMs = this.#context.clock.monotonicMs()
+    standby.order(order.options.signal)
+    return true
+  }
+
+  get #downtimeMs(): number {
+    return this.#parts.options.downtimeMs ?? this.#parts.workload.timing?.downtimeMs ?? 100
+  }
+
+  /** The standby, until it has become a move. */
+  get #standby(): OutgoingStandby | undefined {
+    return this.#parts.standby?.isAdopted ? undefined : this.#parts.standby
+  }
+
   async #run(): Promise<MigrationReport> {
-    using _turns = this.#parts.turns
-    using ending = new LinkedAbort(this.#parts.options.signal, this.#context.closing)
-    if (this.#parts.formerExport) await this.#parts.formerExport
-    await this.#parts.turns.waitToBegin(ending.signal)
-    ending.signal.throwIfAborted()
+    using _turns = disposable(() => this.#parts.turns[Symbol.dispose]())
     using _stays = disposable(() => this.#hasLeft.resolve(false))
-    const { state, wireBytes, moved, movedMs, target, pipe } = await this.#sendState(await this.#requireOwnership(), ending.signal)
+    const { standby } = this.#parts
+    const { state, wireBytes, moved, movedMs, target, pipe } = await (standby ? this.#standBy(standby) : this.#move())
     await this.#waitForStart(moved, target)
     const nowMs = this.#context.clock.monotonicMs()
     // Clients are sent to the new node before the copy here is freed, since that takes time.
@@ -95,7 +125,49 @@ export class OutgoingMigration {
       encoding: state.encoding,
       ...(state.reusedBytes && { reusedBytes: state.reusedBytes }),
       ...(pipe && { lanes: pipe.lanes }),
+      ...(this.#adoption && { prepared: this.#adoption.prepared }),
     }
+  }
+
+  async #move(): Promise<CompletedTransfer> {
+    using ending = new LinkedAbort(this.#parts.options.signal, this.#context.closing)
+    if (this.#parts.formerExport) await this.#parts.formerExport
+    await this.#parts.turns.waitToBegin(ending.signal)
+    ending.signal.throwIfAborted()
+    return await this.#sendState(await this.#requireOwnership(), ending.signal)
+  }
+
+  /** A standby that turns out to be of no use after its order is replaced by an ordinary move, which also words any refusal. */
+  async #standBy(standby: OutgoingStandby): Promise<CompletedTransfer> {
+    const { workload } = this.#parts
+    const giveWay = (): Promise<unknown> => {
+      standby.end('it gives way to other work', 'gave-way')
+      return standby.ended.promise
+    }
+    try {
+      using _standby = standby
+      using hold = await workload.standBy?.(giveWay)
+      this.#hold = hold
+      using _held = disposable(() => void (this.#hold = undefined))
+      return await this.#sendState(await unlessAborted(standby.signal, this.#requireOwnership()), standby.signal)
+    } catch (error) {
+      // A guest that is stopped for other work fails its export in many ways.
+      standby.finish(standby.signal.aborted ? standby.signal.reason : error)
+      if (!standby.isOrdered || standby.isAdopted || standby.signal.aborted) throw error
+      this.#context.logger.warn({ workload: workload.id, to: this.to, error }, 'the standby cannot be adopted; sending everything')
+      this.#parts = { ...this.#parts, standby: undefined }
+      this.#adoption = undefined
+      this.#sender = undefined
+      return await this.#move()
+    }
+  }
+
+  /** Has the driver, the ownership record and the target decide anew, since the preparation may be minutes old. */
+  async #checkOrder(grant: Grant, migration: string, signal: AbortSignal): Promise<void> {
+    const { limits, requestClient } = this.#context
+    const admitted = requestClient.request(this.to, { question: 'adopt', migration }, { timeoutMs: limits.prepareTimeoutMs, signal })
+    const [{ epoch }] = await Promise.all([this.#requireOwnership(), this.#adoption?.checked, admitted])
+    if (epoch !== grant.epoch) throw new DwcpError('ERR_MIGRATION_NOT_OWNER', `${grant.workload} has another epoch than its standby`)
   }
 
   async #waitForStart(moved: Grant, target: PreparedTarget): Promise<void> {
@@ -153,17 +225,20 @@ export class OutgoingMigration {
   async #describe(): Promise<WorkloadManifest> {
     const { workload } = this.#parts
     this.#notify('preparing')
-    const manifest = await workload.describe()
+    this.#manifest = workload.describe()
+    const manifest = await this.#manifest
     if (!('replica' in workload) || workload.replica === undefined || isDurable(manifest)) return manifest
     throw new TypeError(`${workload.id} is durable, so its manifest needs the entry "durable" in "requires"`)
   }
 
   async #prepare(grant: Grant, manifest: WorkloadManifest, migration: string, signal: AbortSignal): Promise<PreparedTarget> {
-    const question = { question: 'prepare', migration, epoch: grant.epoch, manifest }
+    const question = { question: this.#standby ? 'standby' : 'prepare', migration, epoch: grant.epoch, manifest }
     try {
       const held = await prepareTarget(this.#context, this.to, { workload: this.#parts.workload, question, signal })
       return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest), prepared: Promise.resolve() }
     } catch (error) {
+      if (question.question === 'standby' && isRefusal(error, 'ERR_MIGRATION_PROTOCOL'))
+        throw new DwcpError('ERR_MIGRATION_REFUSED', `${this.to} has a version that cannot prepare a move: upgrade it`, { cause: error })
       // A version without durable workloads gives this code for every requirement that it does not know, and names it only in its message.
       if (!isRefusal(error, 'ERR_MIGRATION_UNSUPPORTED') || !olderMessages.lacksDurable(error.message)) throw error
       const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
@@ -193,12 +268,14 @@ export class OutgoingMigration {
   async #attempt(grant: Grant, target: PreparedTarget, pipe: PipeSender | undefined, signal: AbortSignal): Promise<CompletedTransfer> {
     const { clock, closing, ownership, transport } = this.#context
     const { workload } = this.#parts
-    const downtimeMs = this.#downtimeMs
-    const { maxRounds = 30, exceedDowntime = false } = this.#parts.options
+    const options = (): StateSenderOptions['options'] => {
+      const { maxRounds = 30, exceedDowntime = false } = this.#parts.options
+      return { downtimeMs: this.#downtimeMs, maxRounds, exceedDowntime }
+    }
     const { encoder, since, mayReturn } = this.#encoderFor(target, pipe !== undefined)
     const abort = new AbortController()
     using ending = new LinkedAbort(signal, abort.signal)
-    using link = new TargetLink(this.#context, this.to, this.#parts.turns, downtimeMs)
+    using link = new TargetLink(this.#context, this.to, () => ({ turns: this.#parts.turns, downtimeMs: this.#downtimeMs }))
     const prepared = unlessAborted(ending.signal, target.prepared)
     using replying = new LinkedAbort(ending.signal)
     using _replied = disposable(() => replying.abort())
@@ -209,7 +286,10 @@ export class OutgoingMigration {
       workload,
       encoder,
       pipe,
-      options: { downtimeMs, maxRounds, exceedDowntime },
+      get options() {
+        return options()
+      },
+      standby: this.#standby?.rounds(() => this.#checkOrder(grant, target.migration, ending.signal), ending.signal),
       link,
       notify: (phase) => this.#notify(phase),
       signal: ending.signal,

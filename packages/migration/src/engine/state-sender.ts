@@ -13,6 +13,7 @@ import {
 import type { MigrationContext } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './migration-report.js'
+import type { StandbyRounds } from './outgoing-standby.js'
 import { PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
 import { frameHeader } from './pages/state-framing.js'
 import type { PipeSender } from './pipe-sender.js'
@@ -37,7 +38,9 @@ export interface StateSenderOptions {
   readonly workload: Workload
   readonly encoder: Encoder
   readonly pipe?: PipeSender | undefined
+  /** This is read anew after each round, since a prepared move gets its options with its order. */
   readonly options: Required<Pick<MigrateOptions, 'downtimeMs' | 'maxRounds' | 'exceedDowntime'>>
+  readonly standby?: StandbyRounds | undefined
   readonly link: Pick<TargetLink, 'forecast' | 'requestDeadline' | 'waitToStop'>
   readonly notify: (phase: MigrationPhase) => void
   readonly signal: AbortSignal
@@ -90,6 +93,7 @@ export class StateSender {
   #frames = 0
   #repeatedRounds = 0
   #isPrepared = false
+  #decide: ReturnType<typeof createPrecopyPolicy> | undefined
   #onAcked: (() => void) | undefined
 
   constructor(parts: StateSenderOptions) {
@@ -147,19 +151,13 @@ export class StateSender {
   }
 
   async #run(prepared: Promise<void>): Promise<SentState> {
-    const { migration, since, mayReturn, options, workload } = this.#parts
+    const { migration, since, mayReturn, standby, workload } = this.#parts
     using _abort = onAbort(this.#parts.signal, () => {
       this.#queue.fail(this.#parts.signal.reason)
       this.#onAcked?.()
     })
     this.#parts.signal.throwIfAborted()
     await this.#push(streamHeader(migration))
-    const sendsWholePages = this.#parts.pipe !== undefined
-    const decide = createPrecopyPolicy({
-      ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }),
-      sendsWholePages,
-      ...options,
-    })
     const steering = (): ExportSteering => this.#steering
     const pipe = this.#parts.pipe?.forExport((frame) => this.#pushState(frame), this.#parts.signal)
     const control = {
@@ -176,8 +174,9 @@ export class StateSender {
     for await (const chunk of workload.export(control)) {
       if (chunk.kind === 'stopped') this.stopped = true
       if (!this.#isPrepared && chunk.kind !== 'pages' && chunk.kind !== 'opaque') await prepared
-      if (chunk.kind === 'round') await this.#endRound(chunk, decide)
+      if (chunk.kind === 'round') await this.#endRound(chunk)
       else if (chunk.kind === 'stopped') {
+        if (standby) await standby.adopt()
         standstill = workload.standstill
         stoppedMs = this.#parts.context.clock.monotonicMs() - (standstill?.stoppedForMs ?? 0)
         this.#startRound()
@@ -229,15 +228,23 @@ export class StateSender {
     await this.#queue.waitForRoom()
   }
 
-  async #endRound(chunk: Extract<StateChunk, { kind: 'round' }>, decide: ReturnType<typeof createPrecopyPolicy>): Promise<void> {
+  async #endRound(chunk: Extract<StateChunk, { kind: 'round' }>): Promise<void> {
+    const { pipe, standby, workload } = this.#parts
     const scannedMs = this.#parts.context.clock.monotonicMs()
     // Bytes that are still on their way would delay the last round: the path must be empty before a stop. So would
     // pages that the target has yet to write to its disk.
     await Promise.all([this.#waitUntilAcked(), this.#parts.sync?.(this.#frames)])
+    if (standby && (await standby.rest(this.#parts.context.clock.monotonicMs() - this.#roundStartedMs))) return this.#startRound()
+    if (standby) await standby.adopt()
+    this.#decide ??= createPrecopyPolicy({
+      ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }),
+      sendsWholePages: pipe !== undefined,
+      ...this.#parts.options,
+    })
     const drainedMs = this.#parts.context.clock.monotonicMs()
     const grownBytes = (chunk.dirtyBytesPerSecond * (drainedMs - scannedMs)) / 1000
     const remainingBytes = chunk.remainingBytes + grownBytes
-    const decision = decide({
+    const decision = this.#decide({
       remainingBytes,
       dirtyBytesPerSecond: chunk.dirtyBytesPerSecond,
       roundBytes: this.#roundRawBytes - this.#roundZeroBytes,

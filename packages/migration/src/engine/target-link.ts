@@ -15,16 +15,15 @@ const MAX_SLOWDOWN_RATIO = 4
 export class TargetLink implements Disposable {
   readonly #context: MigrationContext
   readonly #to: NodeId
-  readonly #turns: MigrationTurns
-  readonly #downtimeMs: number
+  readonly #order: () => { readonly turns: MigrationTurns; readonly downtimeMs: number }
   /** Set once the last round has a deadline. */
   #demand: ((backlogBytes: number) => void) | undefined
 
-  constructor(context: MigrationContext, to: NodeId, turns: MigrationTurns, downtimeMs: number) {
+  /** @param order - A prepared move gets its order only when it is under way. */
+  constructor(context: MigrationContext, to: NodeId, order: () => { readonly turns: MigrationTurns; readonly downtimeMs: number }) {
     this.#context = context
     this.#to = to
-    this.#turns = turns
-    this.#downtimeMs = downtimeMs
+    this.#order = order
   }
 
   forecast(): Pick<RoundMeasurements, 'rttMs' | 'slowerRatio'> {
@@ -40,7 +39,7 @@ export class TargetLink implements Disposable {
    */
   requestDeadline(wireBytes: number, withinMs: number): void {
     const { advisor, clock } = this.#context
-    const deadlineMs = clock.monotonicMs() + Math.max(this.#downtimeMs, withinMs)
+    const deadlineMs = clock.monotonicMs() + Math.max(this.#order().downtimeMs, withinMs)
     this.#demand = (backlogBytes) => advisor?.demand?.(this.#to, { class: 'migration', backlogBytes, deadlineMs })
     this.#demand(wireBytes)
   }
@@ -50,15 +49,16 @@ export class TargetLink implements Disposable {
    * stopped at the same time. The value says whether it had to wait for that.
    */
   async waitToStop(isDue: boolean, signal: AbortSignal): Promise<boolean> {
-    this.#turns.prepared()
+    const { turns } = this.#order()
+    turns.prepared()
     if (!isDue) {
-      this.#turns.keepRunning()
+      turns.keepRunning()
       return false
     }
     let onLate = (_hasWaited: boolean): void => undefined
     const late = new Promise<boolean>((resolve) => (onLate = resolve))
     using _timer = this.#context.clock.after(TURN_TIMEOUT_MS, () => onLate(true))
-    return await Promise.race([this.#turns.waitToStop(signal), late])
+    return await Promise.race([turns.waitToStop(signal), late])
   }
 
   [Symbol.dispose](): void {

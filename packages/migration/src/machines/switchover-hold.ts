@@ -31,13 +31,17 @@ export async function holdArguments(): Promise<readonly string[]> {
   }
 }
 
+/** Whether QEMU can be kept from stopping an idle guest by itself. */
+export async function canHoldSwitchover(qmp: Qmp): Promise<boolean> {
+  return (await qmp.query(Capabilities, 'query-migrate-capabilities')).some(({ capability }) => capability === 'switchover-ack')
+}
+
 /** Makes QEMU go on with its passes for as long as it can. @returns whether it opens a return path, on which it needs a goodbye */
 export async function holdSwitchover(qmp: Qmp): Promise<boolean> {
-  const [capabilities, parameters] = await Promise.all([
-    qmp.query(Capabilities, 'query-migrate-capabilities'),
+  const [hasAck, parameters] = await Promise.all([
+    canHoldSwitchover(qmp),
     qmp.query(v.record(v.string(), v.unknown()), 'query-migrate-parameters'),
   ])
-  const hasAck = capabilities.some(({ capability }) => capability === 'switchover-ack')
   await Promise.all([
     qmp.setCapabilities({ events: true, 'pause-before-switchover': true, ...(hasAck && { 'return-path': true, 'switchover-ack': true }) }),
     qmp.call('migrate-set-parameters', {

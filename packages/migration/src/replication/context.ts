@@ -69,6 +69,8 @@ export interface KeepersOptions {
   readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */
   readonly isHere: (workload: WorkloadId) => boolean
+  /** Called when an owner wants to write a copy, and `isHere` keeps it out. A prepared move then gives way. */
+  readonly onKeptOut?: (workload: WorkloadId) => void
   /** Recovers the workload, calls {@link Keepers.lead} and starts it. If this rejects, another keeper takes over. */
   readonly resume: (grant: Grant) => Promise<void>
   /** Whether an error of `resume` says that the copy lacks answers. It is the newest, so this node keeps the workload. @defaultValue none does */

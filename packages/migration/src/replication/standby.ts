@@ -300,7 +300,8 @@ export class Standby {
   #open(message: Message): void {
     const { isHere, transport } = this.#options
     const { owner, workload } = this.#grant
-    if (this.#isFencing || isHere(workload)) return
+    if (this.#isFencing) return
+    if (isHere(workload)) return this.#options.onKeptOut?.(workload)
     if (this.#node.isDraining && !this.#isKeeper) return post(transport, owner, message, { kind: 'closed', reason: 'it is being drained' })
     this.isGone = false
     const follows = (epoch: number): boolean => !this.#isFencing && epoch === this.#grant.epoch && this.#grant.ended === undefined

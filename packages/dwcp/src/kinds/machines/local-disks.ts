@@ -40,7 +40,7 @@ export interface DiskParts {
   readonly room: Room
   readonly table: WorkloadTable
   readonly ownership: OwnershipLedger
-  readonly migrator: Pick<Migrator, 'arrival' | 'isBusy' | 'phase'>
+  readonly migrator: Pick<Migrator, 'arrival' | 'dropStandbys' | 'isBusy' | 'keepsStandby' | 'phase'>
   readonly codec: Pick<PageCodec, 'forget'>
   readonly changes: { follow(listener: (change: { readonly kind: string; readonly workload?: WorkloadId }) => void): void }
   readonly closing: AbortSignal
@@ -221,7 +221,7 @@ export class LocalDisks implements AsyncDisposable {
   /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
   async delete(workload: WorkloadId, seen: Pick<DiskRecord, 'identity' | 'generation'>): Promise<void> {
     const { codec, kinds, migrator, options, table } = this.#parts
-    await this.releaseIfOff(workload)
+    await Promise.all([this.releaseIfOff(workload), migrator.dropStandbys('its disks there are deleted', workload)])
     if (table.has(workload) || migrator.arrival(workload) !== undefined)
       throw new DwcpError('ERR_CORE_DISKS', `${workload} is on or moving on ${options.id}: stop it first`, { details: { workload } })
     const found = await this.#find(workload)
@@ -289,7 +289,8 @@ export class LocalDisks implements AsyncDisposable {
   async #look(): Promise<void> {
     const { closing, kinds, migrator } = this.#parts
     for (const workload of [...this.#entries.keys()]) {
-      const isLeftAlone = (): boolean => closing.aborted || (migrator.phase(workload) ?? migrator.arrival(workload)) !== undefined
+      const isLeftAlone = (): boolean =>
+        closing.aborted || migrator.keepsStandby(workload) || (migrator.phase(workload) ?? migrator.arrival(workload)) !== undefined
       // An order that needs these disks is told why they cannot be read.
       const read = (): Promise<DiskRecord | undefined> => this.read(workload).catch(() => undefined)
       // They are judged only as they are now, since a restore or a move may have replaced them during this look.

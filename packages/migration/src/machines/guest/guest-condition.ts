@@ -45,6 +45,8 @@ const Failures = v.array(
 interface ConditionParts {
   readonly record: MachineRecord
   readonly isMoving: () => boolean
+  /** Whether QEMU migrates the guest, also for a standby. */
+  readonly isExporting: () => boolean
   /** Whether QEMU may be waiting for this node, and so cannot answer. */
   readonly isHeldUp: () => boolean
 }
@@ -63,7 +65,7 @@ export class GuestCondition {
   /** It waits for the first look, since the answer grows with the disks, and would keep an arrived guest from starting. */
   #askForFailures: (() => Promise<void>) | undefined
 
-  constructor(qmp: Qmp, { isHeldUp, isMoving, record: { definition, id } }: ConditionParts) {
+  constructor(qmp: Qmp, { isExporting, isHeldUp, isMoving, record: { definition, id } }: ConditionParts) {
     this.#qmp = qmp
     this.#isMoving = isMoving
     // This fails when QEMU has ended, which the machine reports.
@@ -91,7 +93,7 @@ export class GuestCondition {
       onChange: () => this.onChange?.(),
       isExcused: isHeldUp,
       get limitMs() {
-        return HANG_MS + (isMoving() ? stallMsOf(definition) : 0)
+        return HANG_MS + (isMoving() || isExporting() ? stallMsOf(definition) : 0)
       },
     })
     onAbort(qmp.closed, () => this.#watch[Symbol.dispose]())

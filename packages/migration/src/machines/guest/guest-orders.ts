@@ -34,8 +34,8 @@ export interface OrderParts {
   readonly connect: (guestPort: number) => InnerSocket
   readonly definition: () => MachineDefinition
   readonly isMoving: () => boolean
-  /** Present while the node holds the guest for a moment, in which no order may let it run. */
-  readonly holding: () => Promise<void> | undefined
+  /** Resolves when a standby has given way, and the node does not hold the guest for a moment, in which no order may let it run. */
+  readonly makeWay: () => Promise<void>
   /** Present if the machine is durable. It resolves when the keepers have all writes so far. */
   readonly gate: (() => Promise<void> | undefined) | undefined
 }
@@ -161,7 +161,7 @@ export class GuestOrders {
     if (this.#parts.isMoving()) throw this.#busy('being sent to another node')
     this.#busyWith = what
     try {
-      await this.#parts.holding()
+      await this.#parts.makeWay()
       const result = await work()
       // QEMU may have ended meanwhile, since the guest has shut down.
       return { ...result, condition: await this.#parts.condition.look().catch(() => 'shutdown') }

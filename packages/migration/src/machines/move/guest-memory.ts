@@ -1,5 +1,3 @@
-import { freemem } from 'node:os'
-import { memoryLimits } from '@dwcp/base'
 import type { MappedBlock } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import type { QemuProcess } from '../qemu-process.js'
@@ -7,10 +5,8 @@ import type { QemuProcess } from '../qemu-process.js'
 /** The first address of the guest above the ROMs of a PC. The main memory begins at 0, and has this address at the same offset. */
 const PROBED_ADDRESS = 1 << 20
 
-/** The memory that this host can still give. QEMU inherits the cgroup of its node. */
-export function freeMemoryBytes(): number {
-  return Math.min(freemem(), ...memoryLimits('/').map((limit) => limit.freeBytes))
-}
+// QEMU inherits the cgroup of its node.
+export { freeMemoryBytes } from '@dwcp/base'
 
 /** Finds the block of the main memory in QEMU's own process. */
 export async function findMainMemory({ pid, qmp }: QemuProcess): Promise<MappedBlock | undefined> {

@@ -9,6 +9,7 @@ import {
   type HostedWorkload,
   type LeftMemory,
   type ReusedBytes,
+  type StandbyHold,
   type StateChunk,
   systemClock,
   type WorkloadId,
@@ -25,6 +26,7 @@ import { followGrowth } from '../guest/disk-growth.js'
 import { GuestCondition } from '../guest/guest-condition.js'
 import { GuestOrders } from '../guest/guest-orders.js'
 import { startGuest } from '../guest/guest-pause.js'
+import { GuestStandby } from '../guest/guest-standby.js'
 import { SerialConsole } from '../guest/serial-console.js'
 import { isImageName, restartOf } from '../image-definition.js'
 import { NextDefinition } from '../inline/next-definition.js'
@@ -47,6 +49,8 @@ import { shutdownText } from './end-causes.js'
 export const KIND = 'qemu'
 export const FORMAT_VERSION = 1
 const DETACH_MS = 1_000
+/** How long the end of a machine waits until its standby has let go of its files. A standby whose QEMU has died waits for that end. */
+const STANDBY_END_MS = 250
 
 /** A QEMU virtual machine on this node. */
 export class Machine implements HostedWorkload {
@@ -72,6 +76,7 @@ export class Machine implements HostedWorkload {
   readonly next: NextDefinition | undefined
   readonly #orders: GuestOrders
   readonly #backups: LiveBackups
+  readonly #standby: GuestStandby
   #letGo: Promise<void> | undefined
   /** The end as the guest of an image has told it. */
   #told: HostedEnd | undefined
@@ -87,16 +92,22 @@ export class Machine implements HostedWorkload {
     this.#files = files
     this.#qemu = qemu
     this.finished = this.#end.promise
-    const isMoving = (): boolean => this.#source.isMoving
+    const holding = (): Promise<void> | undefined => this.#backups.holding
+    const requireMovable = (): Promise<void> | undefined => this.replica?.requireMovable()
+    const standby = new GuestStandby({ id, qmp: qemu.qmp, files, holding, requireMovable, condition: () => this.#condition })
+    this.#standby = standby
+    const isExporting = (): boolean => this.#source.isMoving
+    const isMoving = (): boolean => isExporting() && !standby.isWaiting
     const { durable: settings } = definition
     const requirements = (): ReturnType<typeof requirementsOf> => requirementsOf(definition)
-    const hold: Hold = (work) => this.#backups.hold(work, () => this.#orders.isBusy)
+    const hold: Hold = (work) => this.#backups.hold(work, () => this.#orders.isBusy || standby.isWaiting)
     this.replica = settings && new ReplicatedDisks({ record, settings, files, qemu, finished: this.finished, isMoving, requirements, hold })
     if (this.cable && this.replica) this.cable.gate = this.replica.gate
     this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
     const condition = new GuestCondition(qemu.qmp, {
       record,
-      isMoving: () => isMoving() || this.#backups.holding !== undefined,
+      isExporting,
+      isMoving: () => isMoving() || holding() !== undefined,
       // A command may wait for the guest's writes, and those for the keepers.
       isHeldUp: () => this.#source.isHeld || this.replica?.isThrottling === true,
     })
@@ -118,7 +129,7 @@ export class Machine implements HostedWorkload {
       serial,
       connect: (guestPort) => network.connect(id, guestPort),
       isMoving,
-      holding: () => this.#backups.holding,
+      makeWay: () => standby.giveWay().then(holding),
       gate: this.replica?.gate,
       definition: () => this.#definition,
     })
@@ -242,7 +253,11 @@ export class Machine implements HostedWorkload {
   }
 
   archive(sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
-    return this.#condition.unlessHanging(() => this.#backups.take(sink, options))
+    return this.#condition.unlessHanging(() => this.#standby.beside(() => this.#backups.take(sink, options)))
+  }
+
+  standBy(giveWay: () => Promise<unknown>): Promise<StandbyHold> {
+    return this.#standby.begin(giveWay)
   }
 
   describe(): Promise<WorkloadManifest> {
@@ -314,10 +329,12 @@ export class Machine implements HostedWorkload {
   #leave(end: HostedEnd, work: () => Promise<void>): Promise<void> {
     this.cable?.unplug(end.kind === 'moved' ? 'moved' : 'ended')
     this.replica?.shut()
+    const standbyEnd = this.#standby.isWaiting && unlessLate(systemClock, STANDBY_END_MS, this.#standby.giveWay())
     const leave = async (): Promise<void> => {
       try {
         await work()
       } finally {
+        if (standbyEnd) await standbyEnd
         await this.replica?.close(end.kind === 'moved' ? this.#source.leftAs : undefined)
         this.#end.resolve(this.#told ?? end)
       }

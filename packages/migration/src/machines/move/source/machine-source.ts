@@ -167,7 +167,7 @@ export class MachineSource {
       over.signal.throwIfAborted()
       if (prefetchAs === undefined) qemu.prepareToLinger()
       await activateDrives(qemu.qmp, this.#drives)
-      if (prefetchAs !== undefined) {
+      if (prefetchAs !== undefined && !linked) {
         const oldest = this.knownStates.slice(MAX_KNOWN_STATES - 1).filter((state) => state !== since)
         await removeBitmaps(qemu.qmp, definition, oldest)
         await addBitmap(qemu.qmp, definition, prefetchAs)

@@ -146,7 +146,8 @@ export class MachineTarget implements HostingTarget {
       if (isKeptByCodec) await baselines.forget([record.id])
       await this.#dropSeedImages()
       await disks.finish()
-      if (this.#files?.hasDisks) this.former = name
+      // The disks of a replica go on changing, so their links must not stay as a copy of this state.
+      if (this.#files?.hasDisks && !this.#replica) this.former = name
       this.#enter('stored')
     })
   }

@@ -1,6 +1,19 @@
-import { randomBytes, randomFillSync } from 'node:crypto'
+import { execFileSync } from 'node:child_process'
+import { createCipheriv, randomBytes, randomFillSync } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  fsyncSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  truncateSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
 import { type AddressInfo, connect, createServer, Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,7 +30,9 @@ import {
   memorySink,
   memorySource,
   nbdSource,
+  openDiskIndex,
   openPipe,
+  openReferredPages,
   type Pipe,
   pipeBackend,
 } from '../src/pipe.ts'
@@ -315,5 +330,136 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
     }
     const first = await use()
     expect(await use()).toBeLessThanOrEqual(first)
+  })
+})
+
+describe.runIf(pipeBackend().kind === 'native')('references to disks', () => {
+  const CLUSTER_BYTES = 16 * PAGE_BYTES
+  const DISK_PAGES = 256
+  const TMPFS = 0x0102_1994
+  const PATIENT = { pageWaitMs: 1, longestWaitMs: 60_000 }
+  /** Pages 200 to 711 of the memory lie on two disks, in the reverse order of their clusters and behind an unused one. */
+  const ON_DISKS = ALL.subarray(200, 200 + 2 * DISK_PAGES)
+  const offsets = Float64Array.from({ length: DISK_PAGES / 16 }, (_, cluster) => (DISK_PAGES / 16 - cluster) * CLUSTER_BYTES)
+  const offsetOf = (place: number): number => (offsets[place >> 4] as number) + (place % 16) * PAGE_BYTES
+
+  async function setUp({ endPage = PAGES, waits = PATIENT } = {}) {
+    const from = randomMemory()
+    const to = emptyMemory()
+    const hash = await loadHash()
+    const key = randomBytes(32)
+    const hints = Buffer.concat(Array.from(ON_DISKS, (page) => hash.xxh3_128(pageOf(from.bytes, page)).subarray(0, 6)))
+    const index = await openDiskIndex(hints, { key, firstPage: 0, endPage })
+    const referred = openReferredPages(PAGES, { key, ...waits })
+    onTestFinished(() => void [index[Symbol.dispose](), referred[Symbol.dispose]()])
+    const diskOf = (first: number) => {
+      const bytes = Buffer.alloc(CLUSTER_BYTES + DISK_PAGES * PAGE_BYTES)
+      for (let place = 0; place < DISK_PAGES; place++) pageOf(from.bytes, first + place).copy(bytes, offsetOf(place))
+      const disk = fileWith(bytes, 'r+')
+      referred.add(disk.descriptor, offsets)
+      return disk
+    }
+    const disks = [diskOf(200), diskOf(200 + DISK_PAGES)] as const
+    const plain = memorySource(from)
+    return { from, to, key, hints, disks, referred, plain, source: index.referring(plain), sink: referred.resolving(memorySink(to)) }
+  }
+
+  test('take the place of the pages that lie there, in several pipes at once', async () => {
+    const move = async (link: Link): Promise<void> => {
+      const { from, referred, sink, source, to } = await setUp()
+      const sums = await carry(await pipes(link), source, sink)
+      expect(to.bytes.equals(from.bytes)).toBe(true)
+      expect(sums).toMatchObject({ zero: 100, full: PAGES - 100 - ON_DISKS.length })
+      expect(sums.wireBytes).toBeLessThan(sums.full * PAGE_BYTES + 25 * PAGES)
+      expect([referred.foundPages, referred.end().length]).toEqual([ON_DISKS.length, 0])
+    }
+    await Promise.all([{ lanes: 1 }, { lanes: 4 }, { lanes: 4, isSealed: true }].map(move))
+  })
+
+  test("have the GMAC that Node's OpenSSL gives, with the frame and the index as its nonce, and stay within their range", async () => {
+    const { from, key, referred, sink, source } = await setUp({ endPage: 300 })
+    const { hashes } = await carry(await pipes(), source, sink)
+    const nonce = Buffer.from(Uint32Array.of(Math.floor(299 / 64), 299 % 64, 0).buffer)
+    const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(pageOf(from.bytes, 299))
+    cipher.final()
+    expect(hashes.subarray(299 * 16, 300 * 16)).toEqual(cipher.getAuthTag())
+    expect(referred.foundPages).toBe(100)
+  })
+
+  test('miss each page whose place has rotted or is gone, write none of it, and count it until a later frame brings it', async () => {
+    const { disks, from, plain, referred, sink, source, to } = await setUp()
+    for (const place of [0, 77])
+      writeSync(
+        disks[0].descriptor,
+        Uint8Array.of(~(from.bytes[(201 + place) * PAGE_BYTES - 1] as number)),
+        0,
+        1,
+        offsetOf(place) + PAGE_BYTES - 1,
+      )
+    truncateSync(disks[1].path, offsetOf(14) + 1)
+    const ends = await pipes({ lanes: 2 })
+    await carry(ends, source, sink)
+    const missed = [200, 277, 200 + DISK_PAGES + 14, 200 + DISK_PAGES + 15]
+    expect(ALL.filter((page) => !pageOf(to.bytes, page).equals(pageOf(from.bytes, page))).join()).toBe(missed.join())
+    expect(missed.filter((page) => pageOf(to.bytes, page).some(Boolean))).toEqual([])
+    pageOf(from.bytes, 277).fill(0)
+    await carry(ends, source, sink, { pages: Uint32Array.of(277) })
+    const left = referred.end()
+    expect([...left]).toEqual(missed.filter((page) => page !== 277))
+    expect([referred.foundPages, referred.missingPages]).toEqual([ON_DISKS.length - 4, 3])
+    await carry(ends, plain, sink, { pages: left })
+    expect([referred.missingPages, to.bytes.equals(from.bytes)]).toEqual([0, true])
+    await expect(carry(ends, source, sink, { pages: ON_DISKS.subarray(0, 1) })).rejects.toThrow('after the missing pages have been listed')
+  })
+
+  test('miss a page that only has the hash of another one, a place that is not there, and all pages under another key', async () => {
+    const { from, hints, key, plain, referred, sink, to } = await setUp()
+    const hintOf = async (page: number) => (await loadHash()).xxh3_128(pageOf(from.bytes, page)).subarray(0, 6)
+    const forged = Buffer.concat([await hintOf(5), hints.subarray(6), await hintOf(6)])
+    using index = await openDiskIndex(forged, { key, firstPage: 0, endPage: PAGES })
+    await carry(await pipes(), index.referring(plain), sink)
+    expect([referred.missingPages, pageOf(to.bytes, 5).some(Boolean)]).toEqual([2, false])
+    using other = await openDiskIndex(hints, { key: randomBytes(32), firstPage: 0, endPage: PAGES })
+    await carry(await pipes(), other.referring(plain), sink)
+    expect(referred.end()).toEqual(ON_DISKS)
+  })
+
+  test.runIf(process.platform === 'linux' && statfsSync(tmpdir()).type !== TMPFS).each([
+    ['read a cold disk', PATIENT, 0],
+    ['give a disk up that takes longer than it may', { pageWaitMs: 0, longestWaitMs: 0 }, DISK_PAGES],
+  ])('%s', async (_, waits, leastMissed) => {
+    const { disks, from, plain, referred, sink, source, to } = await setUp({ waits })
+    fsyncSync(disks[0].descriptor)
+    execFileSync('dd', [`if=${disks[0].path}`, 'iflag=nocache', 'count=0', 'status=none'])
+    const ends = await pipes()
+    await carry(ends, source, sink)
+    const missed = referred.end()
+    expect(missed.length).toSatisfy((count) => (leastMissed === 0 ? count === 0 : count >= leastMissed))
+    await carry(ends, plain, sink, { pages: missed })
+    expect(to.bytes.equals(from.bytes)).toBe(true)
+  })
+
+  // The frame has a head, 64 numbers, 64 outcomes, and then a place and a name for each page.
+  test.each([
+    ['a number', 32],
+    ['an outcome', 32 + 256],
+    ['a place', 32 + 320],
+    ['a name', 32 + 324],
+  ])('are refused with their frame after a flip in %s', async (_, at) => {
+    const { referred, sink, source, to } = await setUp()
+    await expect(carry(await pipes({ fault: ['flip', at] }), source, sink, { pages: ON_DISKS })).rejects.toMatchObject({
+      code: 'ERR_NATIVE_CORRUPT',
+    })
+    expect([referred.foundPages, to.bytes.some(Boolean)]).toEqual([0, false])
+  })
+
+  test('are refused by a sink that takes none, for a page past the memory, and after their end is closed', async () => {
+    const { key, referred, sink, source, to } = await setUp()
+    await expect(carry(await pipes(), source, memorySink(to))).rejects.toThrow('which this run may not')
+    using small = openReferredPages(200, { key, ...PATIENT })
+    await expect(carry(await pipes(), source, small.resolving(memorySink(to)))).rejects.toThrow('outside of the memory')
+    referred[Symbol.dispose]()
+    await expect((await pipes())[1].receive(sink)).rejects.toMatchObject({ code: 'ERR_NATIVE_CLOSED' })
+    await expect(openDiskIndex(new Uint8Array(7), { key, firstPage: 0, endPage: 1 })).rejects.toThrow(RangeError)
   })
 })

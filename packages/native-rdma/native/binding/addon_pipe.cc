@@ -1,3 +1,4 @@
+#include "../pipe/disk_references.h"
 #include "../pipe/memory_ends.h"
 #include "../pipe/nbd_ends.h"
 #include "../pipe/pipe.h"
@@ -15,6 +16,8 @@ using HeldSource = std::shared_ptr<PageSource>;
 using HeldSink = std::shared_ptr<PageSink>;
 using HeldReader = std::shared_ptr<QemuReader>;
 using HeldPlaced = std::shared_ptr<PlacedPages>;
+using HeldIndex = std::shared_ptr<DiskIndex>;
+using HeldReferred = std::shared_ptr<ReferredPages>;
 using HeldImage = std::shared_ptr<PageImage>;
 using HeldHash = std::shared_ptr<FileHash>;
 using PageNumbers = std::vector<uint32_t>;
@@ -192,6 +195,27 @@ void ExportNamedPages(Exports& exports) {
   exports.Call("placedIsAwaited", [](const HeldPlaced& placed) { return placed->is_awaited(); });
 }
 
+void ExportDiskReferences(Exports& exports) {
+  exports.Call("diskIndexCreate", [](Napi::Env env, Bytes key, uint64_t first_page, uint64_t end_page) {
+    return Hold(env, new HeldIndex(new DiskIndex(key.data, first_page, end_page)));
+  });
+  exports.Job("diskIndexFill", [](Bytes hints, HeldIndex index) { return index->Fill(hints); });
+  exports.Call("diskIndexClose", [](HeldIndex* index) { index->reset(); });
+  exports.Call("referringSource", [](Napi::Env env, HeldSource* source, const HeldIndex& index) {
+    return HoldEnd(env, ReferringSource(std::move(*source), index));
+  });
+  exports.Call("referredCreate", [](Napi::Env env, Bytes key, uint64_t end_page, uint64_t page_wait_ns, uint64_t longest_wait_ns) {
+    return Hold(env, new HeldReferred(new ReferredPages(key.data, end_page, page_wait_ns, longest_wait_ns)));
+  });
+  exports.Call("referredAdd", [](const HeldReferred& referred, int fd, std::span<double> offsets) { referred->Add(fd, offsets); });
+  exports.Call("referredEnd", [](Napi::Env env, const HeldReferred& referred) { return ArrayOf<Napi::Uint32Array>(env, referred->End()); });
+  exports.Call("referredCounts", [](Napi::Env env, const HeldReferred& referred) { return ArrayOf<Napi::Uint32Array>(env, referred->counts()); });
+  exports.Call("referredClose", [](HeldReferred* referred) { referred->reset(); });
+  exports.Call("resolvingSink", [](Napi::Env env, HeldSink* sink, const HeldReferred& referred) {
+    return HoldEnd(env, ResolvingSink(std::move(*sink), referred));
+  });
+}
+
 // No run may use the reader while these are called.
 void ExportQemuReader(Exports& exports) {
   exports.Call("qemuReaderCreate", [](Napi::Env env, uint32_t section_id, Bytes names, std::span<uint32_t> pages, const HeldPlaced& placed) {
@@ -209,7 +233,7 @@ void ExportQemuReader(Exports& exports) {
 }  // namespace
 
 void ExportPipe(Exports& exports) {
-  for (const auto part : {ExportRuns, ExportEnds, ExportStoredFiles, ExportNamedPages, ExportQemuReader}) part(exports);
+  for (const auto part : {ExportRuns, ExportEnds, ExportStoredFiles, ExportNamedPages, ExportDiskReferences, ExportQemuReader}) part(exports);
 }
 
 }  // namespace dwcp

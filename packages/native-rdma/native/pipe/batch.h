@@ -17,6 +17,15 @@ constexpr size_t kCachedPages = 64;
 
 inline constexpr uint8_t kZeroPage[kPipePageBytes] = {};
 
+// A page of a batch that the receiver reads from its own disks. Its hash is its name: disk_references.h.
+struct Reference {
+  // The index of the page in its batch.
+  uint32_t index;
+  uint32_t place;
+  // At a receiver, the room for the page in the batch's buffer.
+  uint8_t* room = nullptr;
+};
+
 // The pages that one thread takes through all stages.
 struct Batch {
   // The number of the thread, from 0. A source or a sink may have a connection for each.
@@ -29,6 +38,10 @@ struct Batch {
   std::vector<PageHash> hashes;
   // At a sender, the hashes of these pages in the receiver's baseline. It is empty if none is used.
   std::vector<PageHash> known;
+  // Their indexes ascend.
+  std::vector<Reference> references = {};
+  // The number of its frame, which no other batch of its pipe has.
+  uint32_t sequence = 0;
   // How many pages its run has taken before it.
   size_t place = 0;
   // How long Fill has waited for a disk, if it can tell.
@@ -75,6 +88,8 @@ class PageSource {
 class PageSink {
  public:
   virtual ~PageSink() = default;
+  // Gives a batch the contents of its references, before Admit. All threads may call this at once.
+  virtual Outcome Resolve(Batch&) { return Corrupt("a frame refers to disks, which this run may not"); }
   // One thread at a time calls this, in the order in which the batches were claimed.
   virtual Outcome Admit(const Batch& batch, const Bell& stop) = 0;
   // Follows Admit. All threads may call this at once.

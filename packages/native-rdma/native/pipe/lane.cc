@@ -20,6 +20,9 @@ namespace {
 constexpr size_t kNumberBytes = sizeof(uint32_t);
 constexpr size_t kListedBytes = kNumberBytes + 1;
 constexpr size_t kOfferedBytes = kNumberBytes + kDigestBytes;
+// Each page with this outcome has its place and its name at the end of the list.
+constexpr uint8_t kReferred = 5;
+constexpr size_t kReferenceBytes = kNumberBytes + kDigestBytes;
 constexpr size_t kOfferedPages = 8192;
 constexpr size_t kMaxBodyBytes = kBatchPages * kListedBytes + kBatchBytes;
 constexpr size_t kOwnCheckedBytes = 12;
@@ -87,15 +90,23 @@ Lane::Lane(int fd, std::unique_ptr<Seal> sealing, std::unique_ptr<Seal> opening,
 }
 
 Outcome Lane::Send(const Batch& batch, uint32_t sequence, bool packs_well, Tally& tally) {
-  uint8_t list[kBatchPages * kListedBytes];
+  uint8_t list[kBatchPages * (kListedBytes + kReferenceBytes)];
   uint8_t* const outcomes = list + batch.size() * kNumberBytes;
+  uint8_t* list_end = outcomes + batch.size();
+  auto reference = batch.references.begin();
   std::vector<iovec> payload;
   for (size_t index = 0; index < batch.size(); ++index) {
+    Store32(list + index * kNumberBytes, batch.numbers[index]);
+    if (reference != batch.references.end() && reference->index == index) {
+      outcomes[index] = kReferred;
+      Store32(list_end, reference++->place);
+      list_end = std::ranges::copy(batch.hashes[index], list_end + kNumberBytes).out;
+      continue;
+    }
     const bool is_known = !batch.known.empty() && batch.known[index] == batch.hashes[index];
     const auto [outcome, count] = batch.contents[index] == nullptr ? std::pair(PageOutcome::kZero, kZeroPages)
                                   : is_known                       ? std::pair(PageOutcome::kUnchanged, kUnchangedPages)
                                                                    : std::pair(PageOutcome::kFull, kFullPages);
-    Store32(list + index * kNumberBytes, batch.numbers[index]);
     outcomes[index] = static_cast<uint8_t>(outcome);
     tally.Add(count, 1);
     if (outcome == PageOutcome::kFull) Append(payload, batch.contents[index], kPipePageBytes);
@@ -107,7 +118,7 @@ Outcome Lane::Send(const Batch& batch, uint32_t sequence, bool packs_well, Tally
   tally.Add(static_cast<Count>(kRawBytes + static_cast<size_t>(method)), LengthOf(payload));
   tally.Spent(kPackNs);
   const Head head = {sequence, static_cast<uint16_t>(batch.size()), Kind::kPages, static_cast<uint8_t>(method), 0, 0, {}};
-  return WriteFrame(head, {list, batch.size() * kListedBytes}, batch.hashes, payload, tally);
+  return WriteFrame(head, {list, static_cast<size_t>(list_end - list)}, batch.hashes, payload, tally);
 }
 
 // Packing pays only while the link is what the lane waits for, and not the receiver or this host.
@@ -153,33 +164,43 @@ Outcome Lane::Pack(std::vector<iovec>& payload, Packing& packing, Buffer& packed
 Outcome Lane::Receive(Batch& batch, uint32_t& sequence, ShrinkingBaseline& baseline, Tally& tally) {
   Head head;
   if (Outcome read = ReadFrame(head, Kind::kPages, tally); read.failed()) return read;
-  const Bytes list = {incoming_.data(), head.count * kListedBytes};
+  Bytes list = {incoming_.data(), head.count * kListedBytes};
   if (head.count > kBatchPages || list.length > head.body_bytes) return Corrupt("a frame lists more pages than it may");
   const uint8_t* const outcomes = list.data + head.count * kNumberBytes;
+  const uint8_t* const references = outcomes + head.count;
+  list.length += std::count(outcomes, references, kReferred) * kReferenceBytes;
+  if (list.length > head.body_bytes) return Corrupt("a frame lacks some of its references");
   const uint8_t* full = nullptr;
   const size_t full_pages = std::count(outcomes, outcomes + head.count, static_cast<uint8_t>(PageOutcome::kFull));
-  if (Outcome unpacked = Unpack(head, full_pages, batch, full); unpacked.failed()) return unpacked;
+  if (Outcome unpacked = Unpack(head, list.length, full_pages, batch, full); unpacked.failed()) return unpacked;
   tally.Spent(kPackNs);
   uint8_t* spare = batch.buffer + full_pages * kPipePageBytes;
-  for (size_t index = 0; index < head.count; ++index) {
+  for (uint32_t index = 0; index < head.count; ++index) {
     const uint32_t number = Load32(list.data + index * kNumberBytes);
     const auto outcome = static_cast<PageOutcome>(outcomes[index]);
     const uint8_t* content = nullptr;
     if (outcome == PageOutcome::kFull) content = std::exchange(full, full + kPipePageBytes);
     if (outcome == PageOutcome::kUnchanged && baseline.Copy(number, spare)) content = std::exchange(spare, spare + kPipePageBytes);
-    if (content == nullptr && outcome != PageOutcome::kZero) return Corrupt("page " + std::to_string(number) + " comes without content");
+    if (outcomes[index] == kReferred) {
+      const uint32_t place = Load32(references + batch.references.size() * kReferenceBytes);
+      batch.references.push_back({index, place, std::exchange(spare, spare + kPipePageBytes)});
+    } else if (content == nullptr && outcome != PageOutcome::kZero) {
+      return Corrupt("page " + std::to_string(number) + " comes without content");
+    }
     batch.numbers.push_back(number);
     batch.contents.push_back(content);
   }
   HashBatch(batch);
+  for (size_t at = 0; at < batch.references.size(); ++at) {
+    std::copy_n(references + at * kReferenceBytes + kNumberBytes, kDigestBytes, batch.hashes[batch.references[at].index].begin());
+  }
   if (CheckOf(head, list, batch.hashes) != head.check) return Corrupt("the pages of a frame do not match its check");
   tally.Spent(kHashNs);
-  sequence = head.sequence;
+  sequence = batch.sequence = head.sequence;
   return {};
 }
 
-Outcome Lane::Unpack(const Head& head, size_t full_pages, Batch& batch, const uint8_t*& pages) {
-  const size_t list_bytes = head.count * kListedBytes;
+Outcome Lane::Unpack(const Head& head, size_t list_bytes, size_t full_pages, Batch& batch, const uint8_t*& pages) {
   const Bytes payload = {incoming_.data() + list_bytes, head.body_bytes - list_bytes};
   const size_t length = full_pages * kPipePageBytes;
   const auto method = static_cast<PackMethod>(head.method);

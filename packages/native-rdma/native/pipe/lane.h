@@ -38,7 +38,7 @@ class Lane {
 
   // Sends a batch that has its hashes. An empty one ends the run on this lane.
   Outcome Send(const Batch& batch, uint32_t sequence, bool packs_well, Tally& tally);
-  // Fills an empty batch with the next frame, which is verified. It stays empty at the end of a run.
+  // Fills an empty batch with the next frame, which is verified. Its references have no contents yet. It stays empty at the end of a run.
   Outcome Receive(Batch& batch, uint32_t& sequence, ShrinkingBaseline& baseline, Tally& tally);
 
   // Tells the sender the hashes of the first region of an image, which may be null.
@@ -67,7 +67,7 @@ class Lane {
 
   Packing ChoosePacking();
   Outcome Pack(std::vector<iovec>& payload, Packing& packing, Buffer& packed);
-  Outcome Unpack(const Head& head, size_t full_pages, Batch& batch, const uint8_t*& pages);
+  Outcome Unpack(const Head& head, size_t list_bytes, size_t full_pages, Batch& batch, const uint8_t*& pages);
   // `list` is the part of the body that the check covers as it is, and `hashes` stand for the payload.
   PageHash CheckOf(const Head& head, Bytes list, std::span<const PageHash> hashes);
   Outcome WriteFrame(Head head, Bytes list, std::span<const PageHash> hashes, std::span<const iovec> payload, Tally& tally);

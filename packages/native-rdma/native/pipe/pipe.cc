@@ -43,7 +43,7 @@ class Run {
       is_exhausted_ = claimed.failed() || batch.size() == 0;
       sequence = sequence_;
       if (is_exhausted_) return claimed;
-      ++sequence_;
+      batch.sequence = sequence_++;
       numbers_.insert(numbers_.end(), batch.numbers.begin(), batch.numbers.end());
       for (size_t index = 0; known != nullptr && index < batch.size(); ++index) {
         const uint32_t number = batch.numbers[index];
@@ -110,6 +110,7 @@ class Run {
       batch.contents.clear();
       batch.hashes.clear();
       batch.known.clear();
+      batch.references.clear();
       outcome = stop_.is_rung() ? Stopped() : step(batch, tally);
     } while (!outcome.failed() && batch.size() > 0);
     Leave(std::move(outcome), tally);
@@ -177,6 +178,8 @@ Outcome Pipe::Receive(PageSink& sink, bool uses_baseline, PageImage* image) {
     uint32_t& sequence = ends[batch.thread];
     Outcome received = lanes_[batch.thread].Receive(batch, sequence, baseline, tally);
     if (received.failed() || batch.size() == 0) return received;
+    if (Outcome resolved = batch.references.empty() ? Outcome{} : sink.Resolve(batch); resolved.failed()) return resolved;
+    tally.Spent(kEndNs);
     Outcome given = run.Give(sink, batch, sequence, sequence_, tally, [&] { return run.Record(batch); });
     if (!given.failed()) baseline.Free(batch);
     return given;

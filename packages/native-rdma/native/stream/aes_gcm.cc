@@ -79,6 +79,11 @@ class OpenSslGcm final : public AesGcm {
     return Api().control(context_, kSetTag, kTagBytes, const_cast<uint8_t*>(tag)) == 1 && Api().finish(context_, none, &written) == 1;
   }
 
+  bool Authenticate(const uint8_t* nonce, const uint8_t* from, int length, uint8_t* tag) override {
+    int written = 0;
+    return Begin(nonce) && Api().update(context_, nullptr, &written, from, length) == 1 && FinishSealed(tag);
+  }
+
  private:
   void* context_;
   Direction direction_;
@@ -152,6 +157,11 @@ class MultiBufferGcm final : public AesGcm {
     uint8_t own[kTagBytes];
     Fast().finishOpened(&key_, &record_, own, kTagBytes);
     return IsSame(own, tag, kTagBytes);
+  }
+
+  bool Authenticate(const uint8_t* nonce, const uint8_t* from, int length, uint8_t* tag) override {
+    Fast().begin(&key_, &record_, nonce, from, length);
+    return FinishSealed(tag);
   }
 
  private:

@@ -12,7 +12,7 @@ constexpr size_t kGcmNonceBytes = 12;
 constexpr size_t kTagBytes = 16;
 constexpr size_t kSecretBytes = 32;
 
-// AES-256-GCM (NIST SP 800-38D) without additional data. It handles one record after another, and only one thread at a time may use it.
+// AES-256-GCM (NIST SP 800-38D). It handles one record after another, and only one thread at a time may use it.
 class AesGcm {
  public:
   enum class Direction : uint8_t { kOpen = 0, kSeal = 1 };
@@ -28,6 +28,8 @@ class AesGcm {
   virtual bool FinishSealed(uint8_t* tag) = 0;
   // Returns whether the record is authentic.
   virtual bool FinishOpened(const uint8_t* tag) = 0;
+  // Computes GMAC, which is the tag of a record that has only additional data. The direction must be kSeal.
+  virtual bool Authenticate(const uint8_t* nonce, const uint8_t* from, int length, uint8_t* tag) = 0;
 };
 
 // Returns why AES-GCM isn't available, or an empty string. It needs the OpenSSL 3 of this process or of this host.

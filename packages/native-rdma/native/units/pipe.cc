@@ -1,5 +1,6 @@
 // These sources are compiled together, because parsing the standard headers takes most of the time of each.
 #include "../pipe/connection.cc"
+#include "../pipe/disk_references.cc"
 #include "../pipe/lane.cc"
 #include "../pipe/memory_ends.cc"
 #include "../pipe/named_pages.cc"

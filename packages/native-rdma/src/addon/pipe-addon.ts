@@ -3,6 +3,8 @@ import type { NativeHandle } from './native-handle.js'
 type Pipe = NativeHandle<'pipe'>
 type Reader = NativeHandle<'qemu reader'>
 type Placed = NativeHandle<'placed pages'>
+type Index = NativeHandle<'disk index'>
+type Referred = NativeHandle<'referred pages'>
 type Image = NativeHandle<'image'>
 /** A run takes its ends out of their handles, so each handle serves one run. */
 export type SourceHandle = NativeHandle<'source'>
@@ -83,6 +85,17 @@ export interface PipeAddon {
   placedHoldFrom(placed: Placed, page: number): void
   placedTakeOwed(placed: Placed, isLast: boolean): Uint32Array
   placedIsAwaited(placed: Placed): boolean
+  diskIndexCreate(key: Uint8Array, firstPage: number, endPage: number): Index
+  diskIndexFill(hints: Uint8Array, index: Index): Promise<unknown>
+  diskIndexClose(index: Index): void
+  referringSource(source: SourceHandle, index: Index): SourceHandle
+  referredCreate(key: Uint8Array, endPage: number, pageWaitNs: number, longestWaitNs: number): Referred
+  referredAdd(referred: Referred, descriptor: number, offsets: Float64Array): void
+  referredEnd(referred: Referred): Uint32Array
+  /** How many pages have been found, and how many are missing. */
+  referredCounts(referred: Referred): Uint32Array
+  referredClose(referred: Referred): void
+  resolvingSink(sink: SinkHandle, referred: Referred): SinkHandle
   qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array, placed: Placed | undefined): Reader
   qemuReaderEnter(reader: Reader, bytes: Uint8Array, isLastSection: boolean): void
   qemuReaderLeave(reader: Reader): Uint8Array | undefined

@@ -12,9 +12,9 @@ export type Stage = 'serialEnd' | 'end' | 'hash' | 'pack' | 'seal' | 'lane'
 export interface RunResult {
   /** The numbers of the pages, in the order in which the source gave them. */
   readonly pages: Uint32Array
-  /** The XXH3-128 hash of each page, 16 bytes, computed at this end. */
+  /** The XXH3-128 hash of each page, 16 bytes, computed at this end. A page that was referred to has its name instead. */
   readonly hashes: Uint8Array
-  /** How the pages were sent, and how many bytes each method made of the full ones. Only a sender counts these. */
+  /** How the pages were sent, and how many bytes each method made of the full ones. Only a sender counts these, and no reference. */
   readonly outcomes: Readonly<Record<'zero' | 'unchanged' | 'full', number>>
   readonly payloadBytes: Readonly<Record<'raw' | 'lz4' | 'zstd', number>>
   /** The bytes on the lanes, in both directions. */

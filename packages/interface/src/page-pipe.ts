@@ -28,6 +28,8 @@ export interface PipedPages {
   /** Always empty. It makes this a `StateChunk`. */
   readonly bytes: Uint8Array
   readonly placed: Uint8Array
+  /** How many of the pages the sender has only referred to. */
+  readonly referredPages?: number
 }
 
 /** Carries pages to the target of a migration on native threads, past the encoder and the session. */

@@ -188,6 +188,8 @@ export type StateChunk =
       readonly copy?: PageCopy
       /** Set if the pages were written to the target's memory already, or a pipe has carried them: the XXH3-128 hash of each, 16 bytes. */
       readonly placed?: Uint8Array
+      /** How many of the pages a pipe has only referred to, since the target has them. They have a keyed hash, and do not count as sent. */
+      readonly referredPages?: number
       /**
        * Keeps the pages out of the codec's image, which bounds its memory. No baseline is then made of the transfer. Set it only if the
        * export has a `target`, since earlier versions cannot decode it.

@@ -48,9 +48,10 @@ export class PipeSender implements Disposable {
       this.isSending = true
       try {
         const run = await this.#pipe.send(source, { ...options, baselinePages: usesBaseline ? shape.maxLengthBytes / PIPE_PAGE_BYTES : 0 })
-        this.totals.add(run)
+        const referredPages = run.pages.length - run.outcomes.zero - run.outcomes.unchanged - run.outcomes.full
+        this.totals.add(run, referredPages)
         if (run.outcomes.unchanged > 0) this.totals.baseline = baselines[0]
-        return { kind: 'pages', region, pages: run.pages, bytes: NOTHING, placed: run.hashes }
+        return { kind: 'pages', region, pages: run.pages, bytes: NOTHING, placed: run.hashes, referredPages }
       } catch (error) {
         if (isDwcpError(error, 'ERR_NATIVE_PEER_LOST')) await sleep(this.#context.clock, REASON_WAIT_MS, signal)
         signal.throwIfAborted()

@@ -12,8 +12,8 @@ export class PipeTotals {
   readonly payloadBytes: Record<keyof RunResult['payloadBytes'], number> = { raw: 0, lz4: 0, zstd: 0 }
   readonly stageMs: Record<keyof RunResult['stageMs'], number> = { serialEnd: 0, end: 0, hash: 0, pack: 0, seal: 0, lane: 0 }
 
-  add(run: RunResult): void {
-    this.rawBytes += run.pages.length * PIPE_PAGE_BYTES
+  add(run: RunResult, referredPages = 0): void {
+    this.rawBytes += (run.pages.length - referredPages) * PIPE_PAGE_BYTES
     this.wireBytes += run.wireBytes
     addTo(this.outcomes, run.outcomes)
     addTo(this.payloadBytes, run.payloadBytes)

@@ -205,11 +205,12 @@ export class StateSender {
     const isPiped = chunk.kind === 'pages' && chunk.placed !== undefined
     if (!isPiped) for (const frame of await this.#parts.encoder.encode(chunk)) await this.#pushState(frame)
     if (chunk.kind !== 'pages') return
-    const rawBytes = isPiped ? chunk.pages.length * PIPE_PAGE_BYTES : chunk.bytes.length
+    const sentPages = chunk.pages.length - (chunk.referredPages ?? 0)
+    const rawBytes = isPiped ? sentPages * PIPE_PAGE_BYTES : chunk.bytes.length
     const zeroPages = this.#encoding.pages.zero
     this.#roundRawBytes += rawBytes
     this.#rawBytes += rawBytes
-    this.#roundZeroBytes += ((zeroPages - this.#zeroPages) * rawBytes) / Math.max(1, chunk.pages.length)
+    this.#roundZeroBytes += ((zeroPages - this.#zeroPages) * rawBytes) / Math.max(1, sentPages)
     this.#zeroPages = zeroPages
     if (this.#isPrepared) this.#parts.notify('copying')
   }

@@ -7,11 +7,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '@dwcp/base'
 import { eventuallyWithin } from '@dwcp/compliance'
 import type { WorkloadStatus } from '@dwcp/core'
+import { machineDirectory } from '@dwcp/core/machines'
 import type { DoorStatus } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { connectRedis } from '../../src/guest/redis-connection.ts'
 import { openGuestLab } from '../../src/guest.ts'
 import { CounterJudge } from './counter-judge.ts'
+import { rotPages } from './rot-pages.ts'
 import { HOSTS, type HostName, ThreeHosts } from './three-hosts.ts'
 import { canRunGuest } from './two-nodes.ts'
 
@@ -25,6 +27,9 @@ const SILENCE_MS = 10_000
 const PAUSE_STEPS = 14
 /** A trap whose step never comes has sprung by then. */
 const TRAP_MS = 5_000
+/** A file of the guest repeats this line, whose length divides that of a page. */
+const LINE = 'in-a-page-cache\n'
+const CACHED = `yes ${LINE.trim()} | head -c 262144`
 const eventually = eventuallyWithin(240_000, 100)
 
 /** What a process does at the step: see pause-trap.mjs. */
@@ -41,9 +46,11 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
   async () => {
     await using lab = await openGuestLab()
     // The guest can only make a file system without a journal, which would need a check after each crash.
-    const base = join(lab.directory, 'ext4.raw')
-    execFileSync(MKE2FS, ['-q', '-t', 'ext4', '-b', '4096', base, '64M'])
-    const { folder } = await lab.define({ disks: [{ size: '64MiB', base }], ports: ['0:6379', '0:80'] })
+    const from = join(lab.directory, 'ext4.raw')
+    execFileSync(MKE2FS, ['-q', '-t', 'ext4', '-b', '4096', from, '64M'])
+    // Over a `base`, a move to a replica would not refer to the disk.
+    const disks = [{ size: '64MiB', from }]
+    const { folder } = await lab.define({ disks, ports: ['0:6379', '0:80'] })
     await using hosts = new ThreeHosts(lab.directory, folder)
     await hosts.open()
     const judge = new CounterJudge()
@@ -125,6 +132,19 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
         inPause(owner, 'wait', (_, to) => Promise.all([owner, to].map((name) => killFor(name, true, moment)))),
       'in the pause, kill a guest': (owner) => inPause(owner, 'wait', (victim) => hosts.kill(victim, { guest: true })),
       'in the pause, cut a host off': (owner) => inPause(owner, 'wait', (victim) => cutFor(victim, () => delay(random() * 6000))),
+      async 'move to a replica on which a cached file has rotted'(owner) {
+        const inGuest = (script: string) => eventually(async () => lab.through(await portOn(owner, 80)).shell(script))
+        await inGuest('cat /data/cached >/dev/null')
+        const { keepers = [] } = (await hosts.call<Status>(owner, 'status')).workloads[0]?.durable ?? {}
+        const to = othersOf(owner).find((name) => keepers.includes(name)) as HostName
+        const kept = `${machineDirectory(join(lab.directory, to, 'machines'), 'guest')}.kept`
+        const rot = await rotPages(join(kept, 'disk-0.qcow2'), LINE)
+        // A comparison that finds the rot first refuses the move, and the next one finds the copies equal again.
+        await move(owner, to).catch(() => undefined)
+        await rot[Symbol.asyncDispose]()
+        expect(await inGuest(`${CACHED} | cmp - /data/cached; echo $?`), 'the cached file').toMatch(/^0\s*$/)
+        await hosts.call(await settled(), 'copies.verify', { workload: 'guest' })
+      },
       async 'kill all hosts'() {
         await Promise.all(HOSTS.map((name) => hosts.kill(name, { node: true, guest: true })))
         await Promise.all(HOSTS.map((name) => moment().then(() => hosts.start(name))))
@@ -139,6 +159,7 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     await eventually(() => hosts.call('a', 'run-machine', { machine: 'guest', durable: true }))
     const guest = lab.through(await eventually(() => portOn('a', 80)))
     await guest.bootId()
+    await guest.shell(`${CACHED} >/data/cached`)
     await guest.syncWrites()
     let isOver = false
     const clients = HOSTS.map(async (name) => {

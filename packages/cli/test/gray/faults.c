@@ -25,7 +25,7 @@
 #define WORKER_STACK_BYTES (32 << 20)
 
 // The same order as in faulty-host.ts. `hits` counts how often a fault has taken effect.
-static struct { atomic_int hits, syncs_hang, writes_hang, sync_ms, fails_once, skips_syncs, workers_freeze, clock_s; } none, *on = &none;
+static struct { atomic_int hits, syncs_hang, writes_hang, sync_ms, fails_once, skips_syncs, workers_freeze, clock_s, read_ms; } none, *on = &none;
 static const char *directory;
 static int is_node;
 
@@ -136,6 +136,18 @@ ssize_t pwrite(int file, const void *data, size_t size, off_t at) { return delay
 ssize_t pwrite64(int file, const void *data, size_t size, off64_t at) { return delay_write(file), REAL(pwrite64)(file, data, size, at); }
 ssize_t pwritev(int file, const struct iovec *parts, int count, off_t at) { return delay_write(file), REAL(pwritev)(file, parts, count, at); }
 ssize_t pwritev64(int file, const struct iovec *parts, int count, off64_t at) { return delay_write(file), REAL(pwritev64)(file, parts, count, at); }
+
+// The addon's threads read references by these calls. The page cache then seems to have nothing.
+static int are_reads_slow(int file) { return on->read_ms && is_node && is_ours(file); }
+
+ssize_t preadv64v2(int file, const struct iovec *parts, int count, off64_t at, int flags) {
+  return are_reads_slow(file) ? (errno = EAGAIN, -1) : REAL(preadv64v2)(file, parts, count, at, flags);
+}
+
+ssize_t preadv64(int file, const struct iovec *parts, int count, off64_t at) {
+  if (are_reads_slow(file)) on->hits++, rest(on->read_ms);
+  return REAL(preadv64)(file, parts, count, at);
+}
 
 // The time of day. QEMU keeps the true one, because it hands the kernel deadlines by that clock.
 

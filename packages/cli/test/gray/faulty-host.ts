@@ -7,7 +7,7 @@ import { attempt } from '../machines/three-hosts.ts'
 import { type GrayTools, makeDisk, mountDisk, run } from './gray-tools.ts'
 
 /** The same order as in faults.c. Each is a 32-bit number, and 0 is off. */
-const SWITCHES = ['hits', 'syncsHang', 'writesHang', 'syncMs', 'failsOnce', 'skipsSyncs', 'workersFreeze', 'clockS'] as const
+const SWITCHES = ['hits', 'syncsHang', 'writesHang', 'syncMs', 'failsOnce', 'skipsSyncs', 'workersFreeze', 'clockS', 'readMs'] as const
 export type Switch = (typeof SWITCHES)[number]
 
 /** Waits for the end of its input, and then removes the hosts in the folder `$0`. A process is theirs if it has mapped a file there. */

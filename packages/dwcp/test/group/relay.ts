@@ -7,6 +7,8 @@ export interface Relay extends AsyncDisposable {
   cut(): void
   /** While this is set, new connections are cut too. */
   isDown: boolean
+  /** May change each piece before it is forwarded. */
+  tamper?: (piece: Buffer) => void
 }
 
 /** @param onPassed - Called after each forwarded piece. */
@@ -28,6 +30,7 @@ export async function openRelay(targetPort: number, onPassed: () => void): Promi
       })
       from.on('data', (bytes) => {
         passedBytes += bytes.length
+        relay.tamper?.(bytes)
         if (!to.write(bytes)) {
           from.pause()
           to.once('drain', () => from.resume())

@@ -16,9 +16,14 @@ export interface Trio {
   setCut(site: Site, isCut: boolean): void
   /** How many bytes all relays have passed. */
   passedBytes(): number
+  /** Lets a function change what all relays pass. */
+  tamper(change: (piece: Buffer) => void): void
 }
 
-export async function openTrio(definition: Record<string, unknown> = {}, options: Partial<NodeOptions> = {}): Promise<Trio> {
+export async function openTrio(
+  definition: Record<string, unknown> = {},
+  options: Partial<NodeOptions> | ((id: string) => Partial<NodeOptions>) = {},
+): Promise<Trio> {
   const ports = await Promise.all(NAMES.map(() => reservePort()))
   const relays: { readonly ends: readonly string[]; readonly relay: Relay }[] = []
   const open = async (id: string, index: number): Promise<Site> => {
@@ -34,7 +39,7 @@ export async function openTrio(definition: Record<string, unknown> = {}, options
       listen: { host: '127.0.0.1', port: ports[index] as number },
       peers,
       group: { cluster: 'kept', members: NAMES, electionTimeoutMs: 500, heartbeatMs: 50 },
-      ...options,
+      ...(typeof options === 'function' ? options(id) : options),
     }
     return openSite(id, { definition: { disks: [{ size: '64MiB' }], ports: [], ...definition }, node })
   }
@@ -47,6 +52,9 @@ export async function openTrio(definition: Record<string, unknown> = {}, options
         relay.isDown = isCut
         if (isCut) relay.cut()
       }
+    },
+    tamper(change) {
+      for (const { relay } of relays) relay.tamper = change
     },
     passedBytes: () => relays.reduce((sum, { relay }) => sum + relay.passedBytes, 0),
   }

@@ -16,6 +16,7 @@ import { readCopyRecord } from '../primary/copy-record.js'
 import { BlocksQuestionSchema } from '../primary/disk-blocks.js'
 import { CheckQuestionSchema } from '../primary/disk-check.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
+import { holdArguments } from '../switchover-hold.js'
 import { MachineCopy } from './machine-copy.js'
 
 type OpenParts = Pick<DurabilitySite, 'clock' | 'transport'>
@@ -50,6 +51,8 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
   /** The machines that run on their copies. */
   const primaries = new Map<string, ReplicatedDisks>()
   const copyOf = (id: string): MachineCopy => {
+    // The first move to this node would otherwise wait for the answer.
+    if (copies.size === 0) void holdArguments()
     const copy = copies.get(id) ?? new MachineCopy(site, id)
     copies.set(id, copy)
     return copy

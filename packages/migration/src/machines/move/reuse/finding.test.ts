@@ -1,12 +1,6 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { loadHash } from '@dwcp/native-rdma/hash'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { BoundedImage } from '../source/bounded-image.ts'
-import { readDiskFilter } from './disk-filter.ts'
 import { LookingBudget } from './looking-budget.ts'
 import { presentPages } from './present-pages.ts'
 import { encodeHints, WantedPages } from './wanted-pages.ts'
@@ -41,21 +35,6 @@ test('pages that were only read are not looked at, and shared ones only where th
   expect(present('none')).toEqual(['own', 'swapped', 'ownOfFile'])
   expect(present('merged')).toEqual(['own', 'swapped', 'zerosOrMerged', 'ownOfFile'])
   expect(present('file')).toEqual(Object.keys(flags).slice(1))
-})
-
-test.runIf(pipeBackend().kind === 'native')('the filter of a disk has its pages, and is given up if over 128 MiB lack hints', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dwcp-filter-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const path = join(folder, 'disk')
-  const read = () => readDiskFilter([{ path, kind: 'disk' }], new AbortController().signal)
-  expect(await read()).toBeUndefined()
-  const pages = [1, 2, 3].map((byte) => Buffer.alloc(4096, byte))
-  writeFileSync(path, Buffer.concat(pages.slice(0, 2)))
-  truncateSync(path, 128 << 20)
-  const [mayHave, hash] = await Promise.all([read(), loadHash()])
-  expect(pages.map((page) => mayHave?.(Buffer.from(hash.xxh3_128(page)).readUInt32LE()))).toEqual([true, true, false])
-  truncateSync(path, (128 << 20) + 4096)
-  expect(await read()).toBeUndefined()
 })
 
 test('looking ends when the link would have been quicker, but not before it has seen enough to know', () => {

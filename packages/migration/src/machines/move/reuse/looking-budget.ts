@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os'
+import type { ExportTarget } from '@dwcp/interface'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 
 /** How many threads look at the same time. They run behind others, since they would leave a guest and its replica hardly a processor. */
@@ -8,6 +9,15 @@ const FIRST_PAGES = 1 << 15
 const GRACE_MS = 250
 /** Looking that finds nothing may cost this share of the time that the link would need for the pages. */
 const RISKED_RATIO = 0.25
+/** A link that has not been measured is taken for one on which packing no longer pays. */
+const UNPACKED_BYTES_PER_SECOND = 400e6
+/** A slower link carries pages at about this multiple of its rate. */
+const PACKING_RATIO = 2
+
+/** The bytes of pages that the link to a target carries in a second. */
+export function pageRateOf({ bytesPerSecond = UNPACKED_BYTES_PER_SECOND }: ExportTarget): number {
+  return Math.max(bytesPerSecond, Math.min(PACKING_RATIO * bytesPerSecond, UNPACKED_BYTES_PER_SECOND))
+}
 
 /**
  * Says for how long looking for pages is quicker than sending them. It counts only what sending would not cost too: neither the time for

@@ -6,33 +6,30 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { ExportTarget, PageSource, StateChunk } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
-import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages, processSource } from '@dwcp/native-rdma/pipe'
+import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages } from '@dwcp/native-rdma/pipe'
 import { pageRange } from '../../../engine/pages/page-lists.js'
 import { protocolError } from '../../../replication/messages.js'
 import { MAIN_BLOCK, PAGE_BYTES, type PagesChunk, type RamBlock } from '../../stream/stream-format.js'
-import type { DiskFilter } from './disk-filter.js'
 import { hintsOf } from './hints.js'
-import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
+import { LOOKING_THREADS, LookingBudget, pageRateOf } from './looking-budget.js'
 import { bytesOf, noteOf, numbersOf, type Reused, releaseRun } from './notes.js'
 import { REPLY } from './place-memory.js'
 import { anonymousSharing, presentPages } from './present-pages.js'
 import { encodeHints } from './wanted-pages.js'
+
+/** A guest's main memory, and a source that reads it from QEMU's process. */
+export interface MainMemory {
+  readonly block: RamBlock
+  readonly mapped: MappedBlock
+  readonly memory: PageSource
+}
 
 interface HashedPages {
   readonly pages: Uint32Array
   readonly hashes: Uint8Array
 }
 
-/** A link that has not been measured is taken for one on which packing no longer pays. */
-const UNPACKED_BYTES_PER_SECOND = 400e6
-/** A slower link carries pages at about this multiple of its rate. */
-const PACKING_RATIO = 2
 const STEP_PAGES = 1 << 15
-/**
- * With at most so many hinted pages, the others are sent before the target has replied. One that cannot take them while it places then
- * holds them up for less time than would count as a stall.
- */
-const EARLY_PAGES = 1 << 18
 const KEY_BYTES = 16
 const REPLIED_BYTES = 4 + 16
 /**
@@ -48,7 +45,7 @@ export class NamedMemory implements Disposable {
   readonly placed: PlacedPages
   /** How many pages the target has placed. Some of them may turn out to differ. */
   placedPages = 0
-  /** Whether pages may be sent: the target has said which it lacks, or this side knows. */
+  /** Whether pages may be sent: the target has said which it lacks. */
   hasBegun = false
   readonly #key = randomBytes(KEY_BYTES)
   readonly #block: RamBlock
@@ -63,29 +60,22 @@ export class NamedMemory implements Disposable {
   #isConfirmed = false
   #hasEnded = false
 
-  constructor(target: ExportTarget, { block, mapped }: { readonly block: RamBlock; readonly mapped: MappedBlock }, hash: Hash) {
+  constructor(target: ExportTarget, { block, mapped, memory }: MainMemory, hash: Hash) {
     this.#target = target
     this.#replies = hash.stream()
     this.#block = block
     this.#mapped = mapped
-    this.#memory = processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES)
+    this.#memory = memory
     this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
   }
 
-  /**
-   * Yields the hints, and has the target begin.
-   *
-   * @param filtering - Tells what the target may have, if this node has the same files. Other pages get no hint.
-   */
-  async *begin(signal: AbortSignal, filtering?: Promise<DiskFilter | undefined>): AsyncGenerator<StateChunk> {
-    const linkRate = this.#target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
-    const bytesPerSecond = Math.max(linkRate, Math.min(PACKING_RATIO * linkRate, UNPACKED_BYTES_PER_SECOND))
+  /** Yields the hints, and has the target begin. */
+  async *begin(signal: AbortSignal): AsyncGenerator<StateChunk> {
+    const bytesPerSecond = pageRateOf(this.#target)
     let last: readonly number[] = []
     let lastHinted = 0
-    for await (const hashed of this.#hashes(bytesPerSecond, signal)) {
-      last = [...last, ...hashed.pages.subarray(-HELD_PAGES)].slice(-HELD_PAGES)
-      const mayHave = await filtering
-      const { hashes, pages } = mayHave ? filtered(hashed, mayHave) : hashed
+    for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
+      last = [...last, ...pages.subarray(-HELD_PAGES)].slice(-HELD_PAGES)
       yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), lastHinted))
       lastHinted = pages.at(-1) ?? lastHinted
       this.placed.expect(pages)
@@ -95,8 +85,6 @@ export class NamedMemory implements Disposable {
     // The pages of an earlier block could not be read again.
     if (this.#block.firstPage === 0) this.placed.holdFrom(this.#heldFrom)
     yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
-    // The target places no page without a hint, so nearly all that it lacks can go at once.
-    if ((await filtering) && this.#expectedPages <= EARLY_PAGES) this.#settle(false)
   }
 
   /** Whether the target seems to have any of the pages. */

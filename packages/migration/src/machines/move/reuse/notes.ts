@@ -6,7 +6,7 @@ import { REPLICA_EXTENSION } from '../../../engine/outgoing-lanes.js'
 import type { DiskRange } from '../../stream/nbd-client.js'
 
 /** The extensions of a target. */
-export const EXTENSION: Readonly<Record<'notes' | 'names' | 'replica' | 'lateMark' | 'disksOnly', string>> = {
+export const EXTENSION: Readonly<Record<'notes' | 'names' | 'replica' | 'lateMark' | 'disksOnly' | 'references', string>> = {
   /** It takes notes. */
   notes: 'notes',
   /** It has files in which pages of memory may lie. */
@@ -15,14 +15,16 @@ export const EXTENSION: Readonly<Record<'notes' | 'names' | 'replica' | 'lateMar
   replica: REPLICA_EXTENSION,
   /** It waits for the mark of the move to reach that replica, so the mark may travel beside the last chunk. */
   lateMark: 'latemark',
-  /** Those disks are the only such files, and it takes pages before it has said which it lacks. */
+  /** Those disks are the only such files, and it takes pages before it has said which it lacks. Only a source of 3.4.0 uses that. */
   disksOnly: 'disksonly',
+  /** Those disks are the only such files, and a pipe may refer to their pages. */
+  references: 'references',
 }
 
 export type Word = (typeof WORDS)[number]
 export type Reused = { -readonly [Origin in keyof ReusedBytes]: number }
 
-const WORDS = ['fill', 'zeros', 'hints', 'place', 'placed', 'file', 'copy'] as const
+const WORDS = ['fill', 'zeros', 'hints', 'place', 'placed', 'file', 'copy', 'refer', 'missed'] as const
 
 export const noneReused = (): Reused => ({
   disksFromReplica: 0,

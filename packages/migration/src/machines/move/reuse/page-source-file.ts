@@ -18,14 +18,12 @@ export interface PageSourceFile {
 export interface Row {
   readonly hints: Uint8Array
   readonly offsetOf: (index: number) => number | undefined
-  /** Whether the pages themselves had to be read. */
-  readonly wasRead?: true
 }
 
 const CLUSTER_BITS = 16
-const CLUSTER_PAGES = 2 ** CLUSTER_BITS / PAGE_BYTES
+export const CLUSTER_PAGES: number = 2 ** CLUSTER_BITS / PAGE_BYTES
 /** One table of a qcow2 image describes so many pages. */
-const ROW_PAGES = (2 ** CLUSTER_BITS / 8) * CLUSTER_PAGES
+export const ROW_PAGES: number = (2 ** CLUSTER_BITS / 8) * CLUSTER_PAGES
 const READ_PAGES = 1 << 14
 const QCOW2_VERSION_3 = 0x514649fb_00000003n
 /** The features of qcow2 with which tables mean something else: a data file, and subclusters. */
@@ -51,11 +49,10 @@ async function* rowsOfDisk(
   { hintsIn, tables }: { readonly tables: Buffer; readonly hintsIn: (row: number) => Promise<Buffer> },
   signal: AbortSignal,
 ): AsyncGenerator<Row> {
-  const tableOf = (row: number): Promise<Buffer> => readAt(file, offsetAt(tables, row), 2 ** CLUSTER_BITS)
   const gappedRows: number[] = []
   for (let row = 0; 8 * row < tables.length; row++) {
     if (offsetAt(tables, row) === 0) continue
-    const [table, hints] = await Promise.all([tableOf(row), hintsIn(row)])
+    const [table, hints] = await Promise.all([tableOf(file, tables, row), hintsIn(row)])
     if (!unhintedIn(table, hints).next().done) gappedRows.push(row)
     yield {
       hints,
@@ -66,20 +63,23 @@ async function* rowsOfDisk(
     }
   }
   for (const row of gappedRows) {
-    const firstPages = Uint32Array.from(unhintedIn(await tableOf(row), await hintsIn(row))).sort()
-    const pageAt = (index: number): number => (firstPages[Math.floor(index / CLUSTER_PAGES)] ?? 0) + (index % CLUSTER_PAGES)
-    const pages = new Uint32Array(firstPages.length * CLUSTER_PAGES).map((_, index) => pageAt(index))
-    yield* readRows(file, pages, signal)
+    const table = await tableOf(file, tables, row)
+    const firstPages = Uint32Array.from(unhintedIn(table, await hintsIn(row)), (cluster) => offsetAt(table, cluster) / PAGE_BYTES)
+    yield* readRows(file, pagesOfClusters(firstPages.sort()), signal)
   }
 }
 
-/** Yields where each cluster begins in the file, in pages, that has data and no hint at all. */
-function* unhintedIn(table: Buffer, hints: Buffer): Generator<number> {
+export function pagesOfClusters(firstPages: ArrayLike<number>): Uint32Array {
+  const pageAt = (index: number): number => (firstPages[Math.floor(index / CLUSTER_PAGES)] ?? 0) + (index % CLUSTER_PAGES)
+  return new Uint32Array(firstPages.length * CLUSTER_PAGES).map((_, index) => pageAt(index))
+}
+
+/** Yields the index of each cluster of a table that has data and no hint at all. */
+export function* unhintedIn(table: Buffer, hints: Buffer): Generator<number> {
   const length = CLUSTER_PAGES * HINT_BYTES
   for (let cluster = 0; 8 * cluster < table.length; cluster++) {
-    const clusterAt = offsetAt(table, cluster)
     const at = cluster * length
-    if (clusterAt !== 0 && !hints[at] && !hints.subarray(at, at + length).some(Boolean)) yield clusterAt / PAGE_BYTES
+    if (!hints[at] && offsetAt(table, cluster) !== 0 && !hints.subarray(at, at + length).some(Boolean)) yield cluster
   }
 }
 
@@ -90,21 +90,25 @@ async function* readWhole(file: FileHandle, signal: AbortSignal): AsyncGenerator
     yield* readRows(file, pageRange(first, Math.min(READ_PAGES, endPage - first)), signal)
 }
 
-async function* readRows(file: FileHandle, pages: Uint32Array, signal: AbortSignal): AsyncGenerator<Row> {
+export async function* readRows(file: FileHandle, pages: Uint32Array, signal: AbortSignal): AsyncGenerator<Row> {
   for await (const run of copyRuns(fileSource(file.fd, 0), undefined, { pages, runsBehind: true, signal }))
-    yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES, wasRead: true }
+    yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES }
 }
 
 /** The first level of a qcow2 image's tables (docs/interop/qcow2.rst of QEMU). Undefined unless it has the layout that the driver gives it. */
-async function tablesOf(file: FileHandle): Promise<Buffer | undefined> {
+export async function tablesOf(file: FileHandle): Promise<Buffer | undefined> {
   const head = await readAt(file, 0, 80)
   if (head.readBigUInt64BE() !== QCOW2_VERSION_3 || head.readUInt32BE(20) !== CLUSTER_BITS || head.readUInt8(79) & OTHER_TABLES)
     return undefined
   return readAt(file, offsetAt(head, 5), 8 * Math.min(MAX_TABLES, head.readUInt32BE(36)))
 }
 
+export function tableOf(file: FileHandle, tables: Buffer, row: number): Promise<Buffer> {
+  return readAt(file, offsetAt(tables, row), 2 ** CLUSTER_BITS)
+}
+
 /** The offset in an entry of a table. It is 0 for a cluster that is missing, compressed or marked as zeros. */
-function offsetAt(table: Buffer, index: number): number {
+export function offsetAt(table: Buffer, index: number): number {
   const high = table.readUInt32BE(8 * index)
   const low = table.readUInt32BE(8 * index + 4)
   return high & 0x4000_0000 || low & 1 ? 0 : (high & 0x1f_ffff) * 2 ** 32 + low

@@ -12,8 +12,11 @@ export interface PageFacts {
 }
 
 export interface PagePath {
-  /** For which pages the target is asked whether its files have them: `none`, those that this node's disks have, or `all`. */
-  readonly hints: 'none' | 'on own disks' | 'all'
+  /**
+   * How the pages are left out that the target's files have. With `names` the target searches for them. With `references` this node says
+   * where they lie, and falls back on names if it cannot list its disks.
+   */
+  readonly reuse: 'none' | 'names' | 'references'
   /**
    * What carries the pages that the target lacks. An encoder keeps an image of what it has sent, to send changed pages as differences.
    * Only a target that takes notes can decode pages that pass a `bounded image`.
@@ -26,12 +29,12 @@ export interface PagePath {
 /** Decides how the memory of a machine gets to its target, and what stays for the way back. */
 export function choosePagePath({ extensions, hasAddon, hasPipe, isPrefetch, keepsBaselineFiles }: PageFacts): PagePath {
   const takesNotes = extensions.includes(EXTENSION.notes)
-  const hints = extensions.includes(EXTENSION.disksOnly) ? 'on own disks' : 'all'
+  const reuse = hasPipe && extensions.includes(EXTENSION.references) ? 'references' : 'names'
   const carrier = takesNotes ? 'bounded image' : 'whole image'
   // A target that takes no notes could not use a file on the way back.
   const baseline = takesNotes && keepsBaselineFiles ? 'file' : hasPipe ? 'codec' : 'none'
   return {
-    hints: hasAddon && !isPrefetch && extensions.includes(EXTENSION.names) ? hints : 'none',
+    reuse: hasAddon && !isPrefetch && extensions.includes(EXTENSION.names) ? reuse : 'none',
     carrier: hasPipe ? 'pipe' : carrier,
     baseline: hasAddon ? baseline : 'none',
   }

@@ -1,17 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ExportControl, LeftMemory, StateChunk } from '@dwcp/interface'
+import type { ExportControl, LeftMemory, PageSource, StateChunk } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { pipeBackend, processSource } from '@dwcp/native-rdma/pipe'
 import type { MachineFiles, MachineRecord } from '../../machine-files.js'
 import type { QemuProcess } from '../../qemu-process.js'
-import { PAGE_BYTES } from '../../stream/stream-format.js'
+import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
 import type { StreamReader } from '../../stream/stream-reader.js'
 import { findMainMemory, freeMemoryBytes } from '../guest-memory.js'
 import type { BaselineFiles } from '../reuse/baseline-files.js'
-import { type DiskFilter, readDiskFilter } from '../reuse/disk-filter.js'
+import { type DiskPlaces, readPlaces } from '../reuse/disk-places.js'
 import { Hints } from '../reuse/hints.js'
 import { NamedMemory } from '../reuse/name-memory.js'
 import type { Reused } from '../reuse/notes.js'
+import { ReferringMemory } from '../reuse/refer-memory.js'
 import { BoundedImage } from './bounded-image.js'
 import { choosePagePath, type PagePath } from './choose-page-path.js'
 
@@ -27,6 +28,8 @@ const REPLICA_FIRST_MS = 1_000
 const PACKED_BYTES_PER_SECOND = 200e6
 /** Below this rate even a short round is worth zstd, although it never fills the sockets of the lanes. */
 const SLOW_BYTES_PER_SECOND = 20e6
+/** Above this rate, a baseline costs more than it saves a way back that can refer to the disks. */
+const FAST_BYTES_PER_SECOND = 50e6
 
 /** What one export does with a guest's memory beside reading it: it leaves out what the target has, and keeps what the way back needs. */
 export class MemoryExport implements Disposable {
@@ -36,9 +39,10 @@ export class MemoryExport implements Disposable {
   readonly #path: PagePath
   readonly #control: ExportControl
   /** What this node's disks hold, if they are all that the target has. It is read while QEMU begins. */
-  readonly #filtering: Promise<DiskFilter | undefined> | undefined
+  #places: Promise<DiskPlaces | undefined> | undefined
   #reader: StreamReader | undefined
   #named: NamedMemory | undefined
+  #referring: ReferringMemory | undefined
   #image: BoundedImage | undefined
 
   constructor({ baselines, files, qemu }: MemoryParts, record: MachineRecord, control: ExportControl) {
@@ -53,20 +57,25 @@ export class MemoryExport implements Disposable {
       isPrefetch: control.prefetchAs !== undefined,
       keepsBaselineFiles: baselines.isWanted,
     })
-    const disks = files.disksOf(record.definition).map((path, index) => ({ path, kind: 'disk' as const, hints: Hints.of(files, index) }))
-    this.#filtering = this.#path.hints === 'on own disks' ? readDiskFilter(disks, control.signal) : undefined
+    const disks = files.disksOf(record.definition).map((path, index) => ({ path, hints: Hints.of(files, index) }))
+    this.#places = this.#path.reuse === 'references' ? readPlaces(disks, control.signal) : undefined
   }
 
   /** Yields what the target must get between the head of QEMU's stream and its first page. */
   async *begin(reader: StreamReader, signal: AbortSignal): AsyncGenerator<StateChunk> {
     this.#reader = reader
-    const target = this.#path.hints === 'none' ? undefined : this.#control.target
-    const main = target && (await this.#findMain(reader))
-    if (target && main) {
+    const target = this.#path.reuse === 'none' ? undefined : this.#control.target
+    const { pipe } = this.#control
+    const [main, places] = await Promise.all([target && this.#findMain(reader), this.#places])
+    this.#places = undefined
+    if (target && main && pipe && places) {
+      this.#referring = await ReferringMemory.open({ ...main, target, pipe }, signal)
+      if (this.#referring) yield* this.#referring.begin(places)
+    } else if (target && main) {
       const named = new NamedMemory(target, main, await loadHash())
       this.#named = named
       reader.placed = named.placed
-      yield* named.begin(signal, this.#filtering)
+      yield* named.begin(signal)
     }
     if (this.#path.carrier !== 'bounded image') return
     this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
@@ -84,7 +93,7 @@ export class MemoryExport implements Disposable {
 
   /** Yields the next pages, if there are any. Those that are owed come first. */
   async *next(reader: StreamReader, until: AbortSignal): AsyncGenerator<StateChunk> {
-    const { pipe } = this.#control
+    const pipe = this.#referring?.pipe ?? this.#control.pipe
     yield* this.#follow(reader, false)
     // Until the target has begun all pages are left out, and it may take no run.
     if (pipe !== undefined && this.#named?.hasBegun !== false) yield await reader.run(pipe, { until, packsWell: this.#packsWell })
@@ -99,6 +108,7 @@ export class MemoryExport implements Disposable {
   /** Adds what has been left out. */
   count(reused: Reused): void {
     this.#named?.count(reused)
+    if (this.#referring) reused.memoryFromDisks = this.#referring.foundPages * PAGE_BYTES
   }
 
   /** The memory for a baseline, unless the encoder's image is one. */
@@ -106,12 +116,12 @@ export class MemoryExport implements Disposable {
     const reader = this.#reader
     const { baseline } = this.#path
     if (reader === undefined || baseline === 'none' || this.#image?.isWhole) return undefined
+    if (this.#referring && this.#bytesPerSecond > FAST_BYTES_PER_SECOND) return undefined
     const main = await this.#findMain(reader)
     if (main === undefined) return undefined
-    const { block, mapped } = main
+    const { block, memory: source } = main
     const list = (): Uint32Array =>
       reader.pagesWithContent().filter((page) => page >= block.firstPage && page < block.firstPage + block.pages)
-    const source = processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES)
     if (baseline === 'codec') {
       const pages = list()
       return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : { pages, source }
@@ -131,24 +141,29 @@ export class MemoryExport implements Disposable {
 
   [Symbol.dispose](): void {
     this.#named?.[Symbol.dispose]()
+    this.#referring?.[Symbol.dispose]()
   }
 
-  /** Whether the rest is worth zstd. The work of naming lets a link run dry, which a pipe would take for a sign that packing does not pay. */
+  get #bytesPerSecond(): number {
+    return this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Whether the rest is worth zstd. Leaving pages out lets a link run dry, which a pipe would take for a sign that packing does not pay. */
   get #packsWell(): boolean {
-    const bytesPerSecond = this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY
-    return bytesPerSecond <= (this.#named?.hasFound ? PACKED_BYTES_PER_SECOND : SLOW_BYTES_PER_SECOND)
+    return this.#bytesPerSecond <= (this.#referring || this.#named?.hasFound ? PACKED_BYTES_PER_SECOND : SLOW_BYTES_PER_SECOND)
   }
 
   async *#follow(reader: StreamReader, isDue: boolean): AsyncGenerator<StateChunk> {
     const { pipe } = this.#control
-    const send: Parameters<NamedMemory['follow']>[0] = (memory, pages) =>
+    const send = (memory: PageSource, pages: Uint32Array): Promise<PagesChunk> =>
       pipe ? pipe.send(0, memory, { pages, packsWell: this.#packsWell }) : reader.read(memory, { pages })
     if (this.#named) yield* this.#named.follow(send, isDue)
+    if (this.#referring && isDue) yield* this.#referring.settle(send)
   }
 
   async #findMain({ head }: StreamReader) {
     const mapped = await findMainMemory(this.#qemu)
     const block = head.blocks.find(({ name }) => name === mapped?.name)
-    return mapped && block && { mapped, block }
+    return mapped && block && { mapped, block, memory: processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES) }
   }
 }

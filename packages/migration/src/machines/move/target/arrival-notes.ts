@@ -1,19 +1,23 @@
 import { AsyncQueue } from '@dwcp/base'
-import type { StateChunk } from '@dwcp/interface'
+import type { PageSink, StateChunk } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import type { ReferredPages } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 import type { StreamWriter } from '../../stream/stream-writer.js'
 import { HINT_BYTES, writeHints } from '../reuse/hints.js'
 import { invalid, readNote } from '../reuse/notes.js'
 import type { PageSourceFile } from '../reuse/page-source-file.js'
 import { placeMemory, REPLY } from '../reuse/place-memory.js'
+import { takeReferences, tellMissed } from '../reuse/refer-memory.js'
 import { WantedPages } from '../reuse/wanted-pages.js'
 import type { DiskImport } from './disk-import.js'
 
 interface NoteParts {
   readonly disks: DiskImport
   readonly memoryBytes: number
-  /** Puts all that has been written to the disks into their files, and lists the files in which pages may lie. */
+  /** Puts all that has been written to the disks into their files, and lists those. */
+  readonly diskFiles: () => Promise<readonly string[]>
+  /** Does the same, and lists all files in which pages may lie. */
   readonly sourceFiles: () => Promise<readonly PageSourceFile[]>
   readonly writer: () => StreamWriter
   readonly signal: AbortSignal
@@ -28,14 +32,23 @@ export class ArrivalNotes {
   #hintedBytes = 0
   /** Resolves to the digest of the replies with names. It is present until the source has confirmed that. */
   #placing: Promise<Uint8Array> | undefined
+  #referred: ReferredPages | undefined
 
-  /** Whether the source knows of each page that this node has placed. */
-  get isConfirmed(): boolean {
-    return this.#placing === undefined
+  /** Throws unless each page that this node has taken from its files is known to be the source's, or has been replaced. */
+  requireSettled(): void {
+    if (this.#placing !== undefined) throw invalid('its source has not confirmed the pages that this node has placed')
+    const missing = this.#referred?.missingPages ?? 0
+    if (missing > 0) throw invalid(`its source has not sent ${missing} pages that this node has missed on its disks`)
   }
 
-  /** Resolves when no page is being placed. */
-  async idle(): Promise<void> {
+  /** Returns where a pipe writes the memory, given QEMU's sink. */
+  sinkFor(qemu: PageSink): PageSink {
+    return this.#referred?.resolving(qemu) ?? qemu
+  }
+
+  /** Call this when no further chunk is taken. It resolves when no page is being placed. */
+  async close(): Promise<void> {
+    this.#referred?.[Symbol.dispose]()
     await this.#placing?.catch(() => undefined)
   }
 
@@ -50,7 +63,15 @@ export class ArrivalNotes {
       if (this.#hintedBytes > parts.memoryBytes) throw invalid('it has more hints than pages')
       this.#hints.push(new Uint8Array(from.rest()))
     } else if (word === 'place') await this.#place(new Uint8Array(from.take(KEY_BYTES)), from.float64(), parts)
-    else if (this.#placing !== undefined && Buffer.compare(await this.#placing, from.rest()) === 0) this.#placing = undefined
+    else if (word === 'refer') {
+      if (this.#referred) throw invalid('its references begin twice')
+      this.#referred = await takeReferences(from, await parts.diskFiles(), parts.memoryBytes)
+    } else if (word === 'missed') {
+      if (!this.#referred) throw invalid('its references end before they have begun')
+      // The source sends pages before it has read all replies, so this must not wait for room.
+      for (const reply of tellMissed(this.#referred)) this.replies.push(reply)
+      this.replies.end()
+    } else if (this.#placing !== undefined && Buffer.compare(await this.#placing, from.rest()) === 0) this.#placing = undefined
     else throw invalid('its source has heard of other pages than this node has placed')
     return true
   }

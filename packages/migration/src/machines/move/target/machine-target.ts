@@ -162,7 +162,7 @@ export class MachineTarget implements HostingTarget {
     const writer = this.#requireWriter()
     // At that rate, QEMU's page faults would cost the node's threads more than all their other work.
     if (run.isUnpacked) writer.useOnlyStream()
-    return writer.sink()
+    return this.#notes.sinkFor(await writer.sink())
   }
 
   async sync(): Promise<void> {
@@ -200,7 +200,8 @@ export class MachineTarget implements HostingTarget {
     this.#files = undefined
     try {
       await qemu?.end()
-      await Promise.all([this.#importing?.catch(() => undefined), this.#notes.idle()])
+      await this.#importing?.catch(() => undefined)
+      await this.#notes.close()
       await files?.abandonArrival(this.former)
       if (files) await Promise.all([removeOldCopy(files), sweepHints(this.#site.directory)])
     } finally {
@@ -249,7 +250,7 @@ export class MachineTarget implements HostingTarget {
     if (plan.disksFrom === 'replica') this.extensions.push(EXTENSION.replica, EXTENSION.lateMark)
     else this.#replica = undefined
     if (plan.pagesFrom !== 'nowhere') this.extensions.push(EXTENSION.names)
-    if (plan.pagesFrom === 'equal disks') this.extensions.push(EXTENSION.disksOnly)
+    if (plan.pagesFrom === 'equal disks') this.extensions.push(EXTENSION.disksOnly, EXTENSION.references)
     this.former = plan.state
     onLikely?.()
     const { memory, qemu } = await this.#launch(plan, { files, launch, lineage, manifest, record, room })
@@ -312,7 +313,7 @@ export class MachineTarget implements HostingTarget {
       } else if (chunk.kind === 'pages') {
         if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
       } else {
-        if (!this.#notes.isConfirmed) throw invalid('its source has not confirmed the pages that this node has placed')
+        this.#notes.requireSettled()
         this.#enter('whole')
         this.#isToRun = chunk.bytes[0] === 1
         // The devices find the disks as the guest has left them.
@@ -336,6 +337,7 @@ export class MachineTarget implements HostingTarget {
     const parts = {
       disks,
       memoryBytes: memory.region.lengthBytes,
+      diskFiles: () => this.#diskFiles(),
       sourceFiles: () => this.#sourceFiles(),
       writer,
       signal: this.#connections.signal,
@@ -350,17 +352,22 @@ export class MachineTarget implements HostingTarget {
     this.#notes.replies.end()
   }
 
+  async #diskFiles(): Promise<readonly string[]> {
+    const { disks, record } = this.#require()
+    await Promise.all([disks.flush(), this.#replica?.settle()])
+    return this.#site.filesOf(record.id).disksOf(record.definition)
+  }
+
   /** Only the machine's own files are among them, so that no tenant learns what another one stores. */
   async #sourceFiles(): Promise<readonly PageSourceFile[]> {
-    const { disks, record } = this.#require()
-    const { definition, id } = record
+    const { definition, id } = this.#require().record
     const files = this.#site.filesOf(id)
-    await Promise.all([disks.flush(), this.#replica?.settle()])
+    const disks = await this.#diskFiles()
     const baseline = this.#site.baselines.find(id)
     const bases = await Promise.all(definition.disks.map(async ({ base }) => (base === undefined ? [] : filesOfBase(base, definition))))
     return [
       ...(baseline ? [{ ...baseline, kind: 'baseline' as const }] : []),
-      ...files.disksOf(definition).map((path, index) => ({ path, kind: 'disk' as const, hints: Hints.of(files, index) })),
+      ...disks.map((path, index) => ({ path, kind: 'disk' as const, hints: Hints.of(files, index) })),
       ...bases.flat().map((path) => ({ path, kind: 'disk' as const })),
     ]
   }

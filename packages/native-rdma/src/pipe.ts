@@ -17,6 +17,7 @@ export { type CopyOptions, copyRuns, openPipe, type Pipe, pipeBackend } from './
 export {
   gatherPages,
   type MappedBlock,
+  passSocket,
   type QemuLayout,
   type QemuSource,
   qemuSink,

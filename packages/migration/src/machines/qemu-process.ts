@@ -162,6 +162,16 @@ export class QemuProcess {
     }
   }
 
+  /** Begins a migration, and returns its stream for a `SocketReader`. It ends with `signal`. @param isWide - Asks for a large buffer, which needs the addon. */
+  async migrate(name: string, signal: AbortSignal, isWide: boolean): Promise<Socket> {
+    const fd = isWide ? await this.qmp.shareSocket(name) : undefined
+    if (fd === undefined) return this.accept(name, signal, () => this.qmp.call('migrate', { uri: `unix:${this.pathOf(name)}` }))
+    const options = { fd, onread: reusedBuffers(() => socket) }
+    const socket: Socket = endWith(signal, new Socket(options).pause())
+    await this.qmp.call('migrate', { uri: `fd:${name}` })
+    return socket
+  }
+
   get isAlive(): boolean {
     // The directory of a lingering QEMU may have been renamed or deleted.
     return isAlive(this.lingering ? { directory: `/proc/self/fd/${this.#descriptor}` } : this.#files, this.pid)

@@ -1,7 +1,9 @@
 import { EventEmitter } from 'node:events'
+import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { Deferred, unlessAborted } from '@dwcp/base'
+import { passSocket } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import { machineError } from './errors.js'
 
@@ -76,6 +78,16 @@ export class Qmp {
 
   async query<Schema extends v.GenericSchema>(schema: Schema, execute: string, values?: object): Promise<v.InferOutput<Schema>> {
     return v.parse(schema, await this.call(execute, values))
+  }
+
+  /** Gives QEMU one end of a connection with a large buffer, under this name. @returns the descriptor of the other, if that has worked */
+  async shareSocket(fdname: string): Promise<number | undefined> {
+    const descriptor = passSocket(this.#socket)
+    if (descriptor === undefined) return undefined
+    return this.call('getfd', { fdname }).then(
+      () => descriptor,
+      () => void closeSync(descriptor),
+    )
   }
 
   /** What the guest does, such as `running`, `paused` or `inmigrate`. */

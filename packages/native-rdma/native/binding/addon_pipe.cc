@@ -151,6 +151,7 @@ void ExportEnds(Exports& exports) {
   exports.Call("sourceClose", [](HeldSource* source) { source->reset(); });
   exports.Call("sinkClose", [](HeldSink* sink) { sink->reset(); });
   exports.Call("mayWriteProcess", MayWrite);
+  exports.Call("passSocket", PassSocket);
   exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages, size_t block, int pid,
                               uint64_t address, bool is_allowed) {
     const auto mapped = block < pages.size() ? std::optional<MappedBlock>({block, pid, address, is_allowed}) : std::nullopt;

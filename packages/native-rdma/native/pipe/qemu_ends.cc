@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <cstring>
 #include <map>
@@ -320,6 +321,34 @@ bool MayWrite([[maybe_unused]] int pid, [[maybe_unused]] uint64_t address) {
 #else
   return false;
 #endif
+}
+
+int PassSocket([[maybe_unused]] int monitor) {
+#ifdef __linux__
+  // Linux doubles this. Without a privilege, it is cut to net.core.wmem_max first.
+  constexpr int kBytes = 512 << 10;
+  int fds[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0) return -1;
+  if (setsockopt(fds[1], SOL_SOCKET, SO_SNDBUFFORCE, &kBytes, sizeof(int)) != 0) setsockopt(fds[1], SOL_SOCKET, SO_SNDBUF, &kBytes, sizeof(int));
+  char space = ' ';
+  iovec part = {&space, 1};
+  alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
+  msghdr message = {};
+  message.msg_iov = &part;
+  message.msg_iovlen = 1;
+  message.msg_control = control;
+  message.msg_controllen = sizeof(control);
+  cmsghdr* const rights = CMSG_FIRSTHDR(&message);
+  rights->cmsg_level = SOL_SOCKET;
+  rights->cmsg_type = SCM_RIGHTS;
+  rights->cmsg_len = CMSG_LEN(sizeof(int));
+  std::memcpy(CMSG_DATA(rights), &fds[1], sizeof(int));
+  const bool is_sent = sendmsg(monitor, &message, MSG_NOSIGNAL | MSG_DONTWAIT) == 1;
+  close(fds[1]);
+  if (is_sent) return fds[0];
+  close(fds[0]);
+#endif
+  return -1;
 }
 
 std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader) {

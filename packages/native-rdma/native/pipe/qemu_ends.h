@@ -56,6 +56,9 @@ class QemuReader {
   bool is_last_section_ = false;
 };
 
+// Makes a pair of sockets, and passes one with a large send buffer through QEMU's monitor, beside a space. Returns the other, or -1.
+int PassSocket(int monitor);
+
 std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader);
 
 // These two join such ends to an encoder and a decoder. Gather writes the next pages in ascending order, each with its last content, and

@@ -74,6 +74,7 @@ export interface PipeAddon {
   sourceClose(source: SourceHandle): void
   sinkClose(sink: SinkHandle): void
   mayWriteProcess(pid: number, address: number): boolean
+  passSocket(monitor: number): number
   namingSource(descriptor: number, pages: Uint32Array, offsets: Float64Array, key: Uint8Array): SourceHandle
   placedCreate(endPage: number, key: Uint8Array): Placed
   placedAdd(placed: Placed, pages: Uint32Array, names: Uint8Array, origin: number): boolean

@@ -39,6 +39,18 @@ const MAX_NAME_BYTES = 255
 const MAX_PAGES = 2 ** 32 - 1
 
 /**
+ * Passes one end of a new connection to a QEMU, for its command `getfd`. That end has a send buffer of up to 1 MiB, so QEMU and a pipe wait
+ * less often for each other than on a connection that QEMU makes.
+ *
+ * @returns the descriptor of the other end, which the caller must close. It is undefined if that fails, or if a command is half written.
+ * @public
+ */
+export function passSocket(monitor: Socket): number | undefined {
+  const descriptor = monitor.writableLength > 0 ? -1 : requirePipes().passSocket(connected(monitor))
+  return descriptor < 0 ? undefined : descriptor
+}
+
+/**
  * Reads the pages of QEMU's migration stream.
  *
  * @param socket - It must be paused from `enter` until `leave` has given the stream back. It needs the option `onread`, because

@@ -112,7 +112,7 @@ export class Machine implements HostedWorkload {
       isHeldUp: () => this.#source.isHeld || this.replica?.isThrottling === true,
     })
     const { cable, finished, replica } = this
-    this.#source = new MachineSource({ files, qemu, baselines, cable, replica, finished, condition, backups: this.#backups })
+    this.#source = new MachineSource({ standby, files, qemu, baselines, cable, replica, finished, condition, backups: this.#backups })
     const serial = new SerialConsole(qemu, files.directory, definition)
     this.#condition = condition
     this.#restarts = restartOf(definition.name) === 'no' ? undefined : new RestartWatch(files, qemu.qmp.closed)

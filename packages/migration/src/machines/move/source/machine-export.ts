@@ -15,6 +15,8 @@ export interface ExportParts {
   readonly memory: Region
   readonly pause: GuestPause
   readonly pages: MemoryExport
+  /** Whether QEMU's stream gets a large buffer. */
+  readonly isWide: boolean
   /** Ends all connections of the export. */
   readonly signal: AbortSignal
 }
@@ -23,7 +25,7 @@ const MEMORY_SOCKET = 'out.sock'
 /** The memory is begun when no more than this is left of the disks, or when passes over them gain little. */
 const SMALL_DISK_PASS_BYTES = 4 << 20
 /** What QEMU may have put into the socket beyond what has been read, unless a whole round was smaller. */
-const SOCKET_BYTES = 256 << 10
+const SOCKET_BYTES = { usual: 256 << 10, wide: 1 << 20 } as const
 /** With less left, a slower guest gains nothing, and QEMU would take one of its pauses for the stop. */
 const THROTTLED_BYTES = 1 << 20
 const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }), { remaining: 0 }) })
@@ -37,7 +39,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
 }
 
 async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
-  const { disks, qemu, pause, signal } = parts
+  const { disks, isWide, qemu, pause, signal } = parts
   const { qmp } = qemu
   let beganMs = performance.now()
   // The random part makes the digest of each transfer its own, since that also names a baseline.
@@ -68,7 +70,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
   })
   // A failure also ends the stream.
   atSwitch.catch(() => undefined)
-  const socket = await qemu.accept(MEMORY_SOCKET, signal, () => qmp.call('migrate', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }))
+  const socket = await qemu.migrate(MEMORY_SOCKET, signal, isWide)
   const completed = qmp.migrationReaches('completed', signal)
   const reader = await StreamReader.open(socket, parts.memory)
   yield { kind: 'opaque', bytes: reader.head.bytes }
@@ -81,7 +83,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
     const nowMs = performance.now()
     yield {
       kind: 'round',
-      remainingBytes: leftBytes + Math.min(SOCKET_BYTES, reader.takeReadBytes()),
+      remainingBytes: leftBytes + Math.min(SOCKET_BYTES[isWide ? 'wide' : 'usual'], reader.takeReadBytes()),
       dirtyBytesPerSecond: (leftBytes * 1000) / (nowMs - beganMs),
     }
     beganMs = nowMs

@@ -48,6 +48,7 @@ interface SourceParts {
   readonly cable: Cable | undefined
   readonly replica: ReplicatedDisks | undefined
   readonly finished: Promise<HostedEnd>
+  readonly standby: { readonly isWaiting: boolean }
 }
 
 /** Each known state costs a bitmap for each disk, which every write of the guest updates. */
@@ -147,7 +148,7 @@ export class MachineSource {
   }
 
   async *#export(record: MachineRecord, control: ExportControl, hang: AbortSignal): AsyncGenerator<StateChunk, void, undefined> {
-    const { backups, cable, files, qemu, replica } = this.#parts
+    const { backups, cable, files, qemu, replica, standby } = this.#parts
     const { definition } = record
     const { prefetchAs, since } = control
     const linked = targetWith(control, EXTENSION.replica)
@@ -179,7 +180,9 @@ export class MachineSource {
       const sent = linked ? { ...definition, disks: [] } : definition
       const disks = new DiskExport({ qemu, files, definition: sent, reused, signal: over.signal }, control)
       this.#pendingBytes = diskBytes + Math.min(definition.memory, qemu.residentBytes)
-      const chunks = exportMachine({ qemu, disks, memory: this.#memory, pause, pages, signal: over.signal }, control)
+      // What waits in a large buffer would lengthen the pause on a slower link, and each round of a standby.
+      const isWide = pages.refersOnFastLink && !standby.isWaiting
+      const chunks = exportMachine({ qemu, disks, memory: this.#memory, pause, pages, isWide, signal: over.signal }, control)
       const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, files.directory) : chunks
       // A pipe sends its pages as it reads them, so it must not get ahead of the chunks before them.
       for await (const chunk of control.pipe ? all : readAhead(all, () => over.abort())) {

@@ -100,6 +100,11 @@ export class MemoryExport implements Disposable {
     else yield* reader.placed ? reader.gather(until) : reader.section()
   }
 
+  /** Whether the move is meant to use references, over a link that carries a MiB in a few milliseconds. */
+  get refersOnFastLink(): boolean {
+    return this.#path.reuse === 'references' && this.#bytesPerSecond > FAST_BYTES_PER_SECOND
+  }
+
   /** How many bytes the target has placed by itself. */
   get placedBytes(): number {
     return (this.#named?.placedPages ?? 0) * PAGE_BYTES
@@ -116,7 +121,7 @@ export class MemoryExport implements Disposable {
     const reader = this.#reader
     const { baseline } = this.#path
     if (reader === undefined || baseline === 'none' || this.#image?.isWhole) return undefined
-    if (this.#referring && this.#bytesPerSecond > FAST_BYTES_PER_SECOND) return undefined
+    if (this.#referring && this.refersOnFastLink) return undefined
     const main = await this.#findMain(reader)
     if (main === undefined) return undefined
     const { block, memory: source } = main

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import type { NodeMigrationReport } from '@dwcp/core'
+import type { FleetMigrationReport, NodeMigrationReport } from '@dwcp/core'
 import { inspectHost } from '@dwcp/core/machines'
 import { answerWith } from '../control/call.js'
 import { callMigrate } from '../control/running-node.js'
@@ -22,7 +22,7 @@ interface OffMove extends Pick<NodeMigrationReport, 'to' | 'totalMs' | 'rawBytes
   readonly proof: Proof
 }
 
-/** The live move of the durable machine to the node that has its replica. */
+/** The prepared move of the durable machine to the node that has its replica. */
 type ReplicaMove = NodeMigrationReport & { readonly proof: Proof }
 
 /** The last line of `dwcp demo --vm --json`. */
@@ -58,8 +58,8 @@ const FILE_KIB = 256
 const SETTLE_ANSWERS = 50
 
 /**
- * Boots the test guest on one node, moves it to another one and back, and once more while it is off. Then it moves the guest to
- * its replica, and kills that host. Every QEMU has ended when this settles.
+ * Boots the test guest on one node, moves it to another one and back, and once more while it is off. Then it prepares a move to
+ * its replica, orders it, and kills that host. Every QEMU has ended when this settles.
  */
 export async function showMachine(show: Show): Promise<MachineDemoReport> {
   const { output } = show
@@ -221,16 +221,24 @@ async function moveToReplica(
   const { signal, output, display } = show
   const access = await guest.reach()
   const bootId = await access.guest.bootId(signal)
+  display.begin(`preparing ${NAME} → its replica`)
+  const answer = await from.caller.call('migrate', { workload: NAME, to: 'auto', prepare: true }, { signal })
+  const preparation = answerWith<FleetMigrationReport>(answer, 'to', 'standby')
+  output.record({ event: 'prepared', ...preparation })
+  display.end()
   display.begin(`${NAME} → its replica`)
-  const args = { workload: NAME, to: 'auto', exceedDowntime: true, ...withoutUndefined({ downtimeMs: show.downtimeMs }) }
+  const args = { workload: NAME, to: preparation.to, exceedDowntime: true, ...withoutUndefined({ downtimeMs: show.downtimeMs }) }
   const report = await callMigrate(from.caller, { args, signal, onProgress: (now) => display.migration(now) })
   display.end()
   const checkRecords: GuestClient['checkRecords'] = (onProgress) => guest.checkRecords(onProgress, access.redisPort)
   const proof = await prove(show, { reach: guest.reach, bootId, client: { wrong: guest.client.wrong, checkRecords } })
   output.record({ event: 'moved-to-replica', ...report, proof })
   const { bold, green, red } = output.palette
-  output.line(bold(`${from.id} → ${report.to}, which has its replica`))
-  output.line(`${proof.verified ? green('✓') : red('✗')} ${from.id} is the replica now`)
+  output.line(bold(`${from.id} → ${report.to}, which has its replica, as a prepared move`))
+  output.line(`  ${report.to} got a standby in ${formatDuration(preparation.totalMs)}, while the guest ran on`)
+  output.line(
+    `${proof.verified ? green('✓') : red('✗')} it ran there ${bold(formatDuration(report.totalMs))} after the order, and ${from.id} is the replica now`,
+  )
   output.lines([...migrationLines(report), proof.text], '  ')
   output.line()
   return { ...report, proof }

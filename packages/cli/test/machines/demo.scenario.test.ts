@@ -46,6 +46,7 @@ test.skipIf(!canRunGuest)(
     expect(report.off.proof.text).toMatch(/^the guest has booted again; 20,000 of 20,000 records as written; ([1-9]\d*) of \1 files/)
     expect(report.toReplica).toMatchObject({ from: 'demo-b', proof: { verified: true } })
     expect(report.toReplica?.reusedBytes?.disksFromReplica).toBeGreaterThan(0)
+    expect(report.toReplica?.prepared?.wireBytes).toBeGreaterThan(0)
     expect(report.takeOver).toMatchObject({ from: report.toReplica?.to, proof: { verified: true } })
     expect(report.takeOver?.proof.text).toMatch(/^100 of the last 100 answered writes are there; 20,000 of 20,000 records/)
     const folder = dirname(report.nodes[0]?.directory ?? '')

@@ -1,12 +1,14 @@
 // A durable machine whose Redis syncs each write goes through kills, cuts and moves, while a client at each node raises one counter.
+// Every other fault finds a standby, which a move then adopts.
 // DWCP_DURABLE_FAULTS is the number of faults. DWCP_DURABLE_PLANT=1 lets Redis answer without syncing, which the oracle must find.
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '@dwcp/base'
 import { eventuallyWithin } from '@dwcp/compliance'
-import type { WorkloadStatus } from '@dwcp/core'
+import type { CopiesReport, WorkloadStatus } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
 import type { DoorStatus } from '@dwcp/interface'
 import { expect, test } from 'vitest'
@@ -19,17 +21,23 @@ import { canRunGuest } from './two-nodes.ts'
 
 const FAULTS = Number(process.env['DWCP_DURABLE_FAULTS'] ?? 2)
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+/** `DWCP_DURABLE_KINDS=rotted,preparation` takes turns among the faults whose names have these words. */
+const ONLY = process.env['DWCP_DURABLE_KINDS']?.split(',') ?? []
 const MKE2FS = '/sbin/mke2fs'
 const BOOT_OF_REDIS = "return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')"
 /** A client gives its connection up after this silence. */
 const SILENCE_MS = 10_000
 /** How many times each end of a move renames or deletes a file from the pause until the former owner is a replica, at most. */
 const PAUSE_STEPS = 14
+/** The order of a prepared move takes about this long until its guest runs on the target. */
+const ADOPTION_MS = 400
 /** A trap whose step never comes has sprung by then. */
 const TRAP_MS = 5_000
 /** A file of the guest repeats this line, whose length divides that of a page. */
 const LINE = 'in-a-page-cache\n'
 const CACHED = `yes ${LINE.trim()} | head -c 262144`
+/** It lies in the middle of a file that the guest never changes, so the digests of an earlier comparison tell which copy has rotted. */
+const ROTS = 'this-rots'
 const eventually = eventuallyWithin(240_000, 100)
 
 /** What a process does at the step: see pause-trap.mjs. */
@@ -80,8 +88,20 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       const before = judge.boots.length
       await eventually(() => expect(judge.boots.length, 'the boots that have answered').toBeGreaterThan(before))
     }
-    const move = (owner: HostName, to = pick(othersOf(owner))): Promise<unknown> =>
-      hosts.call(owner, 'fleet-migrate', { workload: 'guest', to, exceedDowntime: true })
+    /** The host that has got a standby for the present fault. */
+    let standby: HostName | undefined
+    let adoptions = 0
+    const replicaOf = async (owner: HostName, isReplica = true): Promise<HostName> => {
+      const keepers = (await hosts.call<Status>(owner, 'status')).workloads[0]?.durable?.keepers ?? []
+      return othersOf(owner).find((name) => keepers.includes(name) === isReplica) ?? pick(othersOf(owner))
+    }
+    const prepare = (owner: HostName, to: HostName): Promise<unknown> =>
+      hosts.call(owner, 'fleet-migrate', { workload: 'guest', to, prepare: true })
+    const move = async (owner: HostName, to = standby ?? pick(othersOf(owner))): Promise<void> => {
+      if ('prepared' in (await hosts.call<object>(owner, 'fleet-migrate', { workload: 'guest', to, exceedDowntime: true }))) adoptions++
+    }
+    const verified = (): Promise<void> =>
+      eventually(async () => expect((await hosts.call<CopiesReport>(await settled(), 'copies.verify', {})).findings ?? []).toEqual([]))
     const killFor = async (name: HostName, guest: boolean, meanwhile: () => Promise<unknown>): Promise<void> => {
       await hosts.kill(name, { node: true, guest })
       await meanwhile()
@@ -95,9 +115,8 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     const moment = (): Promise<void> => delay(random() * 4000)
     /** Moves the machine, mostly to its replica, and causes a fault on one end at a step of the pause. */
     const inPause = async (owner: HostName, trap: Trap, after: (victim: HostName, to: HostName) => Promise<unknown>): Promise<void> => {
-      const keepers = (await hosts.call<Status>(owner, 'status')).workloads[0]?.durable?.keepers ?? []
-      const isToReplica = random() < 0.75
-      const to = othersOf(owner).find((name) => keepers.includes(name) === isToReplica) ?? pick(othersOf(owner))
+      const to = standby ?? (await replicaOf(owner, random() < 0.75))
+      const isToReplica = to === (await replicaOf(owner))
       const victim = pick([owner, to])
       const step = Math.floor(random() * PAUSE_STEPS)
       const sprung = hosts.call<string>(victim, 'trap', { step, trap }).catch(() => 'its death')
@@ -120,11 +139,34 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       'cut off any host for a moment': () => cutFor(pick(HOSTS), moment),
       'kill another host': (owner) => killFor(pick(othersOf(owner)), true, moment),
       async 'kill one end of a move'(owner) {
-        const to = pick(othersOf(owner))
+        const to = standby ?? pick(othersOf(owner))
         const moving = move(owner, to).catch(() => undefined)
-        await moment()
+        await (standby ? delay(random() * ADOPTION_MS) : moment())
         await killFor(pick([owner, to]), true, moment)
         await moving
+      },
+      async 'kill one end of a preparation'(owner) {
+        const to = pick(othersOf(owner))
+        const preparing = prepare(owner, to).catch(() => undefined)
+        await moment()
+        await killFor(pick([owner, to]), random() < 0.5, moment)
+        await preparing
+      },
+      async 'move to a replica that has rotted'(owner) {
+        const to = await replicaOf(owner)
+        // The move may then refer to the disk for these pages.
+        await lab.through(await portOn(owner, 80)).shell('cat /data/ballast > /dev/null')
+        await verified()
+        const path = join(`${machineDirectory(join(lab.directory, to, 'machines'), 'guest')}.kept`, 'disk-0.qcow2')
+        const at = (await readFile(path)).indexOf(ROTS)
+        expect(at, 'the place that rots').toBeGreaterThan(0)
+        await using file = await open(path, 'r+')
+        await file.write('THAT', at)
+        // A check in the background may be quicker.
+        await move(owner, to).catch(() => undefined)
+        await verified()
+        const now = await settled()
+        await eventually(async () => expect(await lab.through(await portOn(now, 80)).shell(`grep -c ${ROTS} /data/ballast`)).toMatch(/^1/))
       },
       'in the pause, kill a node': (owner) => inPause(owner, 'node', (victim) => killFor(victim, false, moment)),
       'in the pause, kill a host': (owner) => inPause(owner, 'host', (victim) => killFor(victim, true, moment)),
@@ -161,6 +203,7 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     await guest.bootId()
     await guest.shell(`${CACHED} >/data/cached`)
     await guest.syncWrites()
+    await guest.shell(`(head -c 2097152 /dev/urandom; echo ${ROTS}; head -c 2097152 /dev/urandom) > /data/ballast; sync`)
     let isOver = false
     const clients = HOSTS.map(async (name) => {
       const raise = async (): Promise<void> => {
@@ -184,12 +227,18 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       const names = Object.keys(faults)
       // Kills, cuts and moves are equally likely, however many sorts each has. Half of all faults come in the pause of a move.
       const kinds = ['kill', 'cut', 'move', 'in', 'in', 'in'].map((verb) => names.filter((name) => name.startsWith(verb)))
+      const chosen = ONLY.flatMap((words) => names.filter((name) => name.includes(words)))
       await answers(20)
       for (let index = 0; index < FAULTS && judge.faults.length === 0; index++) {
-        const name = names[index] ?? pick(pick(kinds))
+        const name = chosen[index % chosen.length] ?? names[index] ?? pick(pick(kinds))
         const owner = await settled()
+        standby = index % 2 === 0 ? await replicaOf(owner, random() < 0.75) : undefined
+        await eventually(() => standby && prepare(owner, standby))
+        if (standby) await delay(random() * 2000)
         if (FAULTS > names.length)
-          process.stderr.write(`${index + 1}: ${name}, with ${owner} as the owner, after ${judge.answers} answers\n`)
+          process.stderr.write(
+            `${index + 1}: ${name}, with ${owner} as the owner${standby ? ` and a standby on ${standby}` : ''}, after ${judge.answers} answers\n`,
+          )
         await faults[name]?.(owner)
         await settled()
         await answers(20)
@@ -200,7 +249,9 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       for (const name of HOSTS) await hosts.kill(name, { node: true, guest: true })
       await Promise.all(clients)
       const counts = [...done].map(([name, count]) => `${count} × ${name}`).join(', ')
-      process.stderr.write(`DWCP_SEED=${SEED}: ${judge.answers} answers of ${judge.boots.length} boots; ${counts}\n`)
+      process.stderr.write(
+        `DWCP_SEED=${SEED}: ${judge.answers} answers of ${judge.boots.length} boots, ${adoptions} adopted standbys; ${counts}\n`,
+      )
     }
     expect(judge.faults.slice(0, 5)).toEqual([])
   },

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { NodeOptions } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
 
-/** A node in a process of its own (node-process.mjs), behind a relay that can be cut. It emits `progress` and `arrived`. */
+/** A node in a process of its own (node-process.mjs), behind a relay that can be cut. It emits `progress`, `warming` and `arrived`. */
 export class MachineNode extends EventEmitter {
   readonly id: string
   readonly folder: string
@@ -47,7 +47,10 @@ export class MachineNode extends EventEmitter {
     this.#port = (await this.#next<{ port: number }>('ready')).port
   }
 
-  async call<Result>(method: 'run' | 'migrate' | 'cancel' | 'compared' | 'state', argument?: unknown): Promise<Result> {
+  async call<Result>(
+    method: 'run' | 'prepare' | 'unprepare' | 'migrate' | 'cancel' | 'compared' | 'state',
+    argument?: unknown,
+  ): Promise<Result> {
     this.#child?.send({ number: ++this.#calls, method, argument })
     const { result, error } = await this.#next<{ result: Result; error?: string }>(String(this.#calls))
     if (error !== undefined) throw new Error(error)

@@ -28,6 +28,12 @@ const node = await startNode({ ...options, plaintext: true, drivers: [overriding
 let cancel = new AbortController()
 const methods = {
   run: () => node.run({ kind: 'qemu', machine: 'guest' }, { id: 'guest' }),
+  prepare({ to }) {
+    cancel = new AbortController()
+    const onProgress = ({ rawBytes }) => void (rawBytes > 0 && process.send({ event: 'warming' }))
+    return node.migrate('guest', to, { prepare: true, signal: cancel.signal, onProgress })
+  },
+  unprepare: () => node.operations.call('undrain'),
   migrate({ to, inPause }) {
     cancel = new AbortController()
     const onProgress = ({ phase, rawBytes }) => {
@@ -37,7 +43,10 @@ const methods = {
     // The comparison lengthens the pause, and the host may be busy.
     return node.migrate('guest', to, { downtimeMs: 2_000, exceedDowntime: true, signal: cancel.signal, onProgress })
   },
-  cancel: async () => cancel.abort(new Error('cancelled by the test')),
+  async cancel() {
+    cancel.abort(new Error('cancelled by the test'))
+    await methods.unprepare()
+  },
   die: async () => process.kill(process.pid, 'SIGKILL'),
   compared: async () => process.emit('compared'),
   state: async () => node.workloads().find(({ id }) => id === 'guest')?.state,

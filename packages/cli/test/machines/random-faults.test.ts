@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { canRunGuest, type Moment, startTwoNodes, type TwoNodes } from './two-nodes.ts'
+import { canRunGuest, type Moment, type StandbyMoment, startTwoNodes, type TwoNodes } from './two-nodes.ts'
 
 const ROUNDS = Number(process.env['DWCP_MACHINE_FAULTS'] ?? 0)
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
@@ -19,6 +19,14 @@ const SPREAD_MS: Readonly<Record<Moment, number>> = {
   arrived: 0,
   transferring: 10,
   starting: 10,
+}
+const { preparing: _preparing, copying: _copying, ...OF_PAUSE } = SPREAD_MS
+/** The same for a move that is prepared, which every other one is. A standby rests for a second between its rounds. */
+const PREPARED_SPREAD_MS: Readonly<Partial<Record<Moment | StandbyMoment, number>>> = {
+  warming: 500,
+  standby: 2_000,
+  ordered: 100,
+  ...OF_PAUSE,
 }
 /** The link class of a restarted node. `datacenter` sends through a pipe, and `internet` through the session, at more processor time. */
 const MODES = ['datacenter', 'datacenter', 'datacenter', 'internet'] as const
@@ -54,13 +62,14 @@ test.skipIf(ROUNDS === 0 || !canRunGuest)(
     let moved = 0
     for (let round = 1; round <= ROUNDS; round++) {
       const [name, fault] = pick(Object.entries(FAULTS))
-      const [at, spreadMs] = pick(Object.entries(SPREAD_MS)) as [Moment, number]
+      const isPrepared = round % 2 === 0
+      const [at, spreadMs] = pick(Object.entries(isPrepared ? PREPARED_SPREAD_MS : SPREAD_MS)) as [Moment, number]
       const afterMs = Math.round(random.unit() * spreadMs)
       const share = random.unit()
       const mode = pick(MODES)
       const { owner } = nodes
       const beganMs = performance.now()
-      process.stdout.write(`seed ${SEED}, round ${round}: ${name} ${afterMs} ms after "${at}"`)
+      process.stdout.write(`seed ${SEED}, round ${round}: ${name} ${afterMs} ms after "${at}"${isPrepared ? ' of a prepared move' : ''}`)
       const cause = async (): Promise<void> => {
         if (afterMs > 0) await delay(afterMs)
         caused++
@@ -68,8 +77,8 @@ test.skipIf(ROUNDS === 0 || !canRunGuest)(
         // A source that has offered the machine waits for its target, so this cannot wait for the end of the migration.
         await nodes.restart({ mode })
       }
-      const outcome = await nodes.move({ at, cause }).then(
-        ({ lanes }) => `done through ${lanes === undefined ? 'the session' : 'a pipe'}`,
+      const outcome = await nodes.move({ at, cause }, isPrepared).then(
+        ({ lanes, prepared }) => `${prepared ? 'adopted' : 'done'} through ${lanes === undefined ? 'the session' : 'a pipe'}`,
         (error: Error) => error.message,
       )
       await nodes.expectOneGuest()

@@ -76,6 +76,10 @@ test.skipIf(RELEASED === '' || !canRunGuest)(
         ['released', 'today'],
         ['today', 'released'],
       ] as const) {
+        for (const asked of ['released', 'today']) {
+          const preparing = dwcp('today', 'migrate', 'guest', '--to', to, '--prepare', '--dir', directoryOf(asked))
+          await expect(preparing).rejects.toThrow(/cannot prepare a move|"prepare"/)
+        }
         const report = lastObject({ stdout: await on(from, 'migrate', 'guest', '--to', to, '--exceed-downtime', '--json') })
         expect(report).toMatchObject({ from, to })
         expect(Object(report['reusedBytes']).disksFromReplica, JSON.stringify(report)).toBeGreaterThan(0)

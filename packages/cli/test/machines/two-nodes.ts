@@ -14,6 +14,9 @@ export const canRunGuest: boolean =
 /** A phase of the migration as its source reports it, or `arrived`: the target has everything, and both copies were compared. */
 export type Moment = 'preparing' | 'copying' | 'stopped' | 'arrived' | 'transferring' | 'starting'
 
+/** The moments that a prepared move has in the place of `preparing` and `copying`: its first round, its rests, and its order. */
+export type StandbyMoment = 'warming' | 'standby' | 'ordered'
+
 /** A Linux guest that writes to its memory and its disk, a client of it, and two nodes, one of which runs it. */
 export interface TwoNodes extends AsyncDisposable {
   readonly lab: GuestLab
@@ -26,7 +29,10 @@ export interface TwoNodes extends AsyncDisposable {
   /** Writes the node's definition anew, with these arguments in the place of {@link DEVICE}. */
   define(node: MachineNode, args?: readonly string[]): Promise<void>
   /** Moves the guest to the other node, and causes a fault at that moment. A fault at `arrived` is over before the target goes on. */
-  move(fault?: { readonly at: Moment; readonly cause: () => Promise<unknown> }): Promise<MigrationReport>
+  move(
+    fault?: { readonly at: Moment | StandbyMoment; readonly cause: () => Promise<unknown> },
+    isPrepared?: boolean,
+  ): Promise<MigrationReport>
   /** Begins a move whose source cancels it or dies as soon as the guest is paused. A fault from outside could come too late. */
   moveUntilPause(fault: 'cancel' | 'die'): Promise<MigrationReport>
   /** Starts the nodes that were killed. */
@@ -92,7 +98,7 @@ export async function startTwoNodes(options: Pick<NodeOptions, 'mode'> = {}): Pr
     get comparisons() {
       return comparisons
     },
-    async move(fault) {
+    async move(fault, isPrepared = false) {
       const source = owner
       const target = other
       let caused: Promise<unknown> | undefined
@@ -109,11 +115,20 @@ export async function startTwoNodes(options: Pick<NodeOptions, 'mode'> = {}): Pr
       differences.length = 0
       source.on('progress', ({ phase, rawBytes }) => void ((phase !== 'copying' || rawBytes > 0) && reach(phase)))
       target.on('arrived', () => void (compared = onArrival()))
+      source.on('warming', () => void reach('warming'))
       try {
+        if (isPrepared) {
+          // The order follows whatever has become of the standby.
+          await source.call('prepare', { to: target.id }).catch((error: unknown) => caused ?? Promise.reject(error))
+          await Promise.all([reach('standby'), caused])
+          void reach('ordered')
+        }
         return await source.call<MigrationReport>('migrate', { to: target.id })
       } finally {
-        source.removeAllListeners('progress')
+        source.removeAllListeners('progress').removeAllListeners('warming')
         await Promise.all([caused, compared])
+        // An order that is refused at once leaves the standby.
+        if (isPrepared) await source.call('unprepare')
       }
     },
     moveUntilPause: (inPause) => owner.call('migrate', { to: other.id, inPause }),

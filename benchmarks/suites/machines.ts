@@ -7,6 +7,7 @@ import { labObstacle } from '../wanlab/host.js'
 import type { WanSettings } from '../wanlab/settings.js'
 import { fullDiskCase, programFilesCase } from './machines/bare-cases.js'
 import { debianDisk, debianFiles } from './machines/debian-files.js'
+import { drainCase } from './machines/drain-case.js'
 import { dwcpMover } from './machines/dwcp-mover.js'
 import { idleCase } from './machines/idle-case.js'
 import { largeDiskCase } from './machines/large-disk-case.js'
@@ -17,7 +18,7 @@ import { STAGE_METRICS } from './machines/pipe-stages.js'
 import { QEMU } from './machines/plain-qemu.js'
 import { qemuMover } from './machines/qemu-mover.js'
 import { rewritingCase } from './machines/rewriting-case.js'
-import { fullerDiskCase, serverCase } from './machines/servers/server-cases.js'
+import { fullerDiskCase, plainAndPreparedCases, serverCase } from './machines/servers/server-cases.js'
 import { APPLICATION_HOST, DATABASE, debianObstacle, SMALL_SERVER } from './machines/servers/server-recipes.js'
 import { thinDiskCase } from './machines/thin-disk-case.js'
 
@@ -26,6 +27,7 @@ const SLOW_LINK = { rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50, lossRatio:
 const LAN = { rttMs: 0.5, rateBitsPerSecond: 1e9, queueMs: 5, lossRatio: 0 } as const satisfies WanSettings
 const SLOW = '100 Mbit/s and 40 ms'
 const FAST = '1 Gbit/s and 0.5 ms'
+const PREPARED = 'prepared, 1 Gbit/s'
 const LINKS = { [SLOW]: SLOW_LINK, [FAST]: LAN } as const
 const TCP_ONLY = { carriers: [] } as const
 
@@ -83,10 +85,11 @@ export const suite: Suite = {
       qemuMover('auto-converge'),
       qemuMover('auto-converge in large steps'),
     ])
+    const drain = drainCase(`four guests of 512 MiB leave a host, ${PREPARED}`, guest, LAN)
     const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
     return [
       ...(hasLab
-        ? [...(await slowCases(context, guest)), lan, rewriting, ...(await serverCases(context)), ...largeMemoryCases(context)]
+        ? [...(await slowCases(context, guest)), lan, rewriting, ...(await serverCases(context)), drain, ...largeMemoryCases(context)]
         : []),
       loopback,
       idleCase('an idle machine with 16 GiB', short ? 256 : 16_384),
@@ -133,12 +136,17 @@ async function serverCases(context: SuiteContext): Promise<readonly Case[]> {
     ...(short ? [] : [qemuMover('shared disk, multifd with zstd, 4 channels')]),
   ]
   const first = short ? SMALL_SERVER : APPLICATION_HOST
-  const cases = (short ? [first] : [first, DATABASE]).flatMap((recipe) =>
-    Object.entries(short ? { [SLOW]: SLOW_LINK } : LINKS).flatMap(([over, link]) => [
-      serverCase(`${recipe.name} to its replica, ${over}`, { recipe, link, isDurable: true }, [...nodes, ...qemus]),
+  const cases = (short ? [first] : [first, DATABASE]).flatMap((recipe) => {
+    const toReplica = (over: string): string => `${recipe.name} to its replica, ${over}`
+    // The small guest's disk has no room for the random bytes that would fill this link for 2 s.
+    const fast = { recipe, link: LAN, isDurable: true, ...(short && { extraBytes: 16 * MIB }) }
+    const [plain, prepared] = plainAndPreparedCases([toReplica(FAST), `${recipe.name} ${PREPARED}`], fast, [...nodes, ...qemus])
+    const toImage = Object.entries(short ? { [SLOW]: SLOW_LINK } : LINKS).map(([over, link]) =>
       serverCase(`${recipe.name} to a host with its image, ${over}`, { recipe, link }, nodes),
-    ]),
-  )
+    )
+    const slow = serverCase(toReplica(SLOW), { recipe, link: SLOW_LINK, isDurable: true }, [...nodes, ...qemus])
+    return [slow, ...(short ? [] : [plain]), prepared, ...toImage]
+  })
   const fuller = { recipe: first, link: SLOW_LINK, isDurable: true, extraBytes: (short ? 32 : 4096) * MIB }
   return [...cases, fullerDiskCase(`4 GiB more on a replicated disk, ${SLOW}`, fuller, ours)]
 }

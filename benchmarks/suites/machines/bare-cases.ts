@@ -78,7 +78,10 @@ export function fullDiskCase(name: string, bytes: number, movers: readonly Mover
 }
 
 /** Makes a contender of each mover. Each run prints its figures. */
-export function contendersOf(movers: readonly Mover[], measure: (mover: Mover) => Promise<Measurement>): readonly Contender[] {
+export function contendersOf<One extends Pick<Mover, 'name' | 'ours'>>(
+  movers: readonly One[],
+  measure: (mover: One) => Promise<Measurement>,
+): readonly Contender[] {
   return movers.map((mover) => ({
     name: mover.name,
     ours: mover.ours,

@@ -78,6 +78,7 @@ export function dwcpMover(name: string, { hasTls = false, isReleased = false, ..
         stages: async (from, to) =>
           stageFigures({ source: await nodes[from].ask({ method: 'pipe' }), target: await nodes[to].ask({ method: 'pipe' }) }),
         disksOn: (side) => disksIn(folderOn(side), machine.diskBytes),
+        prepare: (from, to) => nodes[from].ask({ method: 'prepare', argument: { workload: NAME, to: addresses[to] } }),
         async move(from, to) {
           const report = await nodes[from].ask<MigrationReport>({ method: 'move', argument: { workload: NAME, to: addresses[to] } })
           qemuPids.push(qemuPidOn(to))
@@ -100,9 +101,9 @@ export function startNodeProcess(stage: Pick<Stage, 'wan'>, side: WanSide): Peer
   return startPeer(new URL('node-process.js', import.meta.url), ([node = '', ...rest]) => aroundFor(stage, side)([node, ...flags, ...rest]))
 }
 
-export function describe({ lanes, rounds, pause, reusedBytes }: MigrationReport): string {
+export function describe({ lanes, rounds, pause, prepared, reusedBytes }: MigrationReport): string {
   const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
   const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
   const had = Object.entries(reusedBytes ?? {}).flatMap(([origin, bytes]) => (bytes > 0 ? [`${origin} ${mib(bytes)} MiB; `] : []))
-  return `${lanes === undefined ? '' : `lanes ${lanes}; `}${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
+  return `${prepared ? 'from its standby; ' : ''}${lanes === undefined ? '' : `lanes ${lanes}; `}${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
 }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { appendFile, readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { corpusFile } from '../../corpora/corpora-folder.js'
@@ -6,6 +6,7 @@ import type { Case, Measurement, Metric } from '../../harness/suite.js'
 import { openWanLab, type WanLab } from '../../wanlab/lab.js'
 import type { WanSide } from '../../wanlab/place.js'
 import type { WanSettings } from '../../wanlab/settings.js'
+import { anonymousMiB } from '../migration/peak-memory.js'
 import { LateWatch } from '../wan/late.js'
 import { contendersOf } from './bare-cases.js'
 import { DATA_ADDRESS } from './bare-firmware.js'
@@ -114,10 +115,6 @@ function reversePages(machine: BareMachine, usedBytes: number): void {
   const page = Buffer.alloc(PAGE_BYTES)
   for (let address = DATA_ADDRESS; address < DATA_ADDRESS + usedBytes; address += CHANGED_EVERY * PAGE_BYTES)
     memory.write(address, memory.read(address, page).toReversed())
-}
-
-function anonymousMiB(pid: number): number {
-  return Number(/^RssAnon:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024
 }
 
 /** Each variant multiplies all bytes by another odd number. That only renames them, so it packs as the files do, and shares no page with them. */

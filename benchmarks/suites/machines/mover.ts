@@ -21,6 +21,8 @@ export interface Stage {
 export interface MovableMachine extends AsyncDisposable {
   /** Starts the target's QEMU, moves the machine there, and ends the source's. @returns what the mover has measured itself */
   move(from: WanSide, to: WanSide): Promise<Measurement>
+  /** Resolves when the next move only has to switch over. Only nodes have this. */
+  prepare?(from: WanSide, to: WanSide): Promise<void>
   /** The figures of `STAGE_METRICS` for the last move. QEMU alone has none. */
   stages?(from: WanSide, to: WanSide): Promise<Measurement>
   /** Resolves to the replica's disks when that side has a current one. Only a durable machine has this. */

@@ -41,6 +41,10 @@ answerParent({
     while (!node.workloads().some(isCurrent)) await delay(POLL_MS)
   },
   move: ({ workload, to }: { readonly workload: string; readonly to: string }) => node.migrate(workload, to),
+  async prepare({ workload, to }: { readonly workload: string; readonly to: string }) {
+    await node.migrate(workload, to, { prepare: true })
+  },
+  drain: (options: Core.DrainOptions) => node.drain(options),
   pipe: () => pipe,
   cpuUsage: () => process.cpuUsage(),
   exit: () => process.exit(0),

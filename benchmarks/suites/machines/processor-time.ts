@@ -24,7 +24,10 @@ export const processMs = (pid: number): number => statMs(pid, 14)
 export const reapedChildrenMs = (pid: number): number => statMs(pid, 16)
 
 /** Returns the time of this process and of all that descend from it, also those that have ended. */
-export function processTreeMs(): number {
+export const processTreeMs = (): number => processTrees([process.pid]).reduce((sum, { ms }) => sum + ms, 0)
+
+/** Returns these processes and all that descend from them, each with its time and that of the children that it has waited for. */
+export function processTrees(roots: readonly number[]): readonly { readonly pid: number; readonly ms: number }[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
   const all = pids.flatMap((pid) => {
     try {
@@ -35,9 +38,9 @@ export function processTreeMs(): number {
       return []
     }
   })
-  const tree = all.filter(({ pid }) => pid === process.pid)
+  const tree = all.filter(({ pid }) => roots.includes(pid))
   for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid))
-  return tree.reduce((sum, { ms }) => sum + ms, 0)
+  return tree
 }
 
 /** Returns the time of a process's first thread, which runs the main loop in Node. */

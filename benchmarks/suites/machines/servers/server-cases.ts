@@ -13,6 +13,7 @@ import { type MachineFolder, openMachineFolder } from '../machine-folder.js'
 import { type MoveMeter, openMoveMeter } from '../move-meter.js'
 import type { MovableMachine, Mover, Stage } from '../mover.js'
 import { linkMiB } from '../moves-case.js'
+import { measurePreparing, PREPARING_METRICS } from '../preparing.js'
 import { disksIn } from '../saved-machine.js'
 import { type Client, PING_MS, READS_PER_SECOND, startClient, WRITES_PER_SECOND } from './client.js'
 import { GUEST_ADDRESS, type SavedServer, savedServer } from './saved-server.js'
@@ -31,6 +32,8 @@ export interface ServerPlan {
 interface Run extends ServerPlan {
   readonly server: SavedServer
   readonly late: LateWatch
+  /** Whether the nodes prepare the move, whose figures then count from its order. @defaultValue false */
+  readonly isPrepared?: boolean
   readonly short: boolean
 }
 
@@ -43,7 +46,12 @@ const LOWER: readonly Metric[] = Object.entries({
   'all processor time': 'ms',
 }).map(([name, unit]) => ({ name, unit, better: 'lower', exact: false }))
 /** The answers show whether the guest has kept up with its client, and so whether all movers had the same work. */
-const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second', better: 'higher', exact: false }, ...TOUCH_METRICS]
+const METRICS: readonly Metric[] = [
+  ...LOWER,
+  { name: 'answers', unit: 'a second', better: 'higher', exact: false },
+  ...PREPARING_METRICS,
+  ...TOUCH_METRICS,
+]
 /** The client works before a move and after it, since the emulator must translate the guest's code again in each new process. */
 const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
 /** The first copy of a disk takes the link for about this long, by which the nodes measure it. All but those bytes come from a local image. */
@@ -52,9 +60,22 @@ const COMPARE = { attempts: 5, pauseMs: 1_500 } as const
 const UNLIMITED = { rateBitsPerSecond: 0 } as const satisfies WanSettings
 
 /** Moves a server while its client works. Without a replica, both nodes have the image as which its disk began. */
-export function serverCase(name: string, plan: ServerPlan, movers: readonly Mover[]): Case {
+export function serverCase(name: string, plan: ServerPlan, movers: readonly Mover[], measure: typeof measureRun = measureRun): Case {
   const copiedMiB = plan.isDurable ? Math.ceil((FIRST_COPY_SECONDS * (plan.link.rateBitsPerSecond ?? 0)) / 8 / 2 ** 20) : 0
-  return caseOf(name, { extraBytes: copiedMiB * 2 ** 20, ...plan }, movers, measureRun)
+  return caseOf(name, { extraBytes: copiedMiB * 2 ** 20, ...plan }, movers, measure)
+}
+
+/** The same move as it is, and prepared by our nodes. Their peers do the same in both cases, so the second takes the runs that the first has made. */
+export function plainAndPreparedCases(names: readonly [string, string], plan: ServerPlan, movers: readonly Mover[]): readonly [Case, Case] {
+  const unshown = new Map(movers.map((mover) => [mover, new Array<Measurement>()]))
+  const measurePlain: typeof measureRun = async (mover, run) => {
+    const measurement = await measureRun(mover, run)
+    unshown.get(mover)?.push(measurement)
+    return measurement
+  }
+  const measurePrepared: typeof measureRun = async (mover, run) =>
+    mover.ours ? measureRun(mover, { ...run, isPrepared: true }) : (unshown.get(mover)?.shift() ?? measureRun(mover, run))
+  return [serverCase(names[0], plan, movers, measurePlain), serverCase(names[1], plan, movers, measurePrepared)]
 }
 
 /** Compares the move of a server with the plan's `extraBytes` with the same move without them. */
@@ -107,6 +128,9 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   await delay(short ? WATCH_MS.short : WATCH_MS.before)
   const touches = await memory.offer()
   const setUp = secondsSince(beganMs)
+  const prepare = async (): Promise<void> => moving.prepare?.('a', 'b')
+  const watched = { nodePids: moving.nodePids, wan, short, takeLongestWaitMs: () => client.takeLongestWaitMs() }
+  const preparing = run.isPrepared ? await measurePreparing(prepare, watched) : {}
   const measurement = await late.during(wan, () => measureMove(moving, { client, meter, short, wan }))
 
   const movedMs = performance.now()
@@ -126,7 +150,7 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   console.error(
     `  started after ${started} s, copied after ${replicated} s, set up after ${setUp} s, checked in ${secondsSince(movedMs)} s`,
   )
-  return { ...measurement, ...touches }
+  return { ...measurement, ...preparing, ...touches }
 }
 
 /** After a move, a replica has its first writes only in its journal for a moment. */

@@ -82,6 +82,17 @@ void Populate([[maybe_unused]] uint8_t* data, [[maybe_unused]] size_t length) {
 #endif
 }
 
+void HugePages::Provide([[maybe_unused]] const LentMemory::Use& memory, size_t offset, size_t length) {
+  if (offset != to_) from_ = offset;
+  to_ = offset + length;
+#ifdef __linux__
+  constexpr size_t kHugeBytes = 2 << 20;
+  const size_t next = offset + -(reinterpret_cast<uintptr_t>(memory.data()) + offset) % kHugeBytes;
+  if (next >= to_ || next - from_ < 4 * kHugeBytes || next + kHugeBytes > memory.length()) return;
+  if (madvise(memory.data() + next, kHugeBytes, MADV_HUGEPAGE) == 0) Populate(memory.data() + next, 1);
+#endif
+}
+
 Outcome CopyPages(const uint8_t* memory, size_t length, Bytes numbers, size_t page_bytes, uint8_t* to) {
   const size_t count = numbers.length / sizeof(uint32_t);
   const auto zero_hash = HashZeros(page_bytes);

@@ -53,6 +53,19 @@ class LentMemory {
 // Linux 5.14 this does nothing.
 void Populate(uint8_t* data, size_t length);
 
+// Provides huge pages for a memory that is being filled without gaps, because small ones cost several times as much. A huge page is taken
+// only behind four times as many filled bytes, so a memory with gaps takes at most a quarter more than it needs.
+class HugePages {
+ public:
+  // Call this from one thread at a time, before each range is filled. Two threads that met the same missing huge page would both clear one.
+  void Provide(const LentMemory::Use& memory, size_t offset, size_t length);
+
+ private:
+  // The filled bytes that end with the last range.
+  size_t from_ = 0;
+  size_t to_ = 0;
+};
+
 // Copies the pages with these numbers to `to`, one after the other, but leaves out those that are all zeros. `to` must have room for all
 // pages. Their owner may be writing to them, so the copies are hashed and not the originals. The outcome is a 32-bit number of copied
 // pages, then the hash of each page, then one byte for each page: 1 if it was copied, else 0.

@@ -38,12 +38,18 @@ class ToMemory final : public AscendingSink {
  public:
   ToMemory(uint32_t lent, uint64_t end_page) : AscendingSink(end_page), lent_(lent) {}
 
+  Outcome Admit(const Batch& batch, const Bell& stop) override {
+    Outcome admitted = AscendingSink::Admit(batch, stop);
+    if (admitted.failed() || !IsDense(batch)) return admitted;
+    huge_pages_.Provide(LentMemory::Use(lent_), batch.numbers[0] * kPipePageBytes, batch.size() * kPipePageBytes);
+    return {};
+  }
+
   Outcome Write(const Batch& batch, const Bell&) override {
     const LentMemory::Use memory(lent_);
     if (batch.numbers.back() >= memory.length() / kPipePageBytes) return TakenBack();
     const auto place = [&](size_t index) { return memory.data() + batch.numbers[index] * kPipePageBytes; };
-    const bool is_dense = batch.EndOfRange(0) == batch.size() && std::ranges::count(batch.contents, nullptr) == 0;
-    if (is_dense) Populate(place(0), batch.size() * kPipePageBytes);
+    if (IsDense(batch)) Populate(place(0), batch.size() * kPipePageBytes);
     for (size_t index = 0; index < batch.size(); ++index) {
       // A page that was never written takes no memory, and reading it leaves that so.
       if (batch.contents[index] == nullptr && Scan().is_zero(place(index), kPipePageBytes)) continue;
@@ -53,7 +59,10 @@ class ToMemory final : public AscendingSink {
   }
 
  private:
+  static bool IsDense(const Batch& batch) { return batch.EndOfRange(0) == batch.size() && std::ranges::count(batch.contents, nullptr) == 0; }
+
   const uint32_t lent_;
+  HugePages huge_pages_;
 };
 
 class FromProcess final : public ListedSource {

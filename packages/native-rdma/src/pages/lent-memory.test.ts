@@ -1,9 +1,12 @@
 import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { say, seeded } from '../../test/implementations.ts'
 import { loadAddon } from '../addon/addon.ts'
 import { loadHash } from '../hash.ts'
+import { trackDirtyPages } from '../memory.ts'
+import { copyRuns, memorySink, memorySource } from '../pipe.ts'
 import { changedPages, copyPages, lendMemory } from './lent-memory.ts'
 
 const PAGE_BYTES = 4096
@@ -103,3 +106,50 @@ test.runIf(isNative)('a thread that ends while jobs read its memory waits for th
     }
   }
 })
+
+const MIB = 2 ** 20
+
+/** Returns how many MiB of this process may get huge pages. */
+function advisedMiB(): number {
+  const mappings = readFileSync('/proc/self/smaps', 'utf8').matchAll(/^Size: +(\d+) kB$.*?^VmFlags:(.*?)$/gms)
+  return [...mappings].reduce((sum, [, kib, flags]) => sum + (flags?.includes(' hg') ? Number(kib) / 1024 : 0), 0)
+}
+
+test.runIf(isNative && existsSync('/sys/kernel/mm/transparent_hugepage'))(
+  'a sink takes huge pages only behind a long stretch without gaps, and their writes are still tracked page by page',
+  async () => {
+    const lengthBytes = 48 * MIB
+    const pages = Uint32Array.from({ length: lengthBytes / PAGE_BYTES }, (_, page) => page)
+    const kept: WebAssembly.Memory[] = []
+    const lend = () => {
+      const memory = new WebAssembly.Memory({ initial: lengthBytes / WASM_PAGE, maximum: lengthBytes / WASM_PAGE })
+      const loan = lendMemory(() => memory.buffer, lengthBytes)
+      if (loan === undefined) throw new Error('a WebAssembly memory is not lent')
+      kept.push(memory)
+      onTestFinished(() => loan.end())
+      return { bytes: Buffer.from(memory.buffer), lent: loan.renew() }
+    }
+    const from = lend()
+    const copy = async () => {
+      const to = lend()
+      const beforeMiB = advisedMiB()
+      for await (const _run of copyRuns(memorySource(from.lent), memorySink(to.lent), { pages, isUrgent: true }));
+      expect(to.bytes.equals(from.bytes)).toBe(true)
+      return { ...to, hugeMiB: advisedMiB() - beforeMiB }
+    }
+    for (let at = 0; at < lengthBytes; at += 8 * MIB) from.bytes.fill(1, at, at + 7 * MIB)
+    expect((await copy()).hugeMiB).toBe(0)
+
+    from.bytes.fill(2, 0, 40 * MIB).fill(0, 40 * MIB)
+    let dense = await copy()
+    // Each run begins a new stretch, and on a busy host it may end before that is long enough.
+    for (let attempt = 0; attempt < 20 && dense.hugeMiB === 0; attempt++) dense = await copy()
+    expect(dense.hugeMiB).toBeGreaterThan(0)
+    expect(dense.hugeMiB).toBeLessThanOrEqual(32)
+    const tracker = trackDirtyPages(() => dense.bytes.buffer)
+    onTestFinished(() => tracker.close())
+    const written = pages.filter((page) => page % 500 === 7)
+    for (const page of written) dense.bytes[page * PAGE_BYTES] = 3
+    expect(tracker.collect()).toEqual(written)
+  },
+)

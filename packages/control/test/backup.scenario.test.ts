@@ -25,7 +25,7 @@ import { decisions, Members, stateOf, type TestMember } from './members.ts'
 const LONG = { timeout: 120_000 }
 const BLOB = new Uint8Array(randomBytes(900_000))
 const call = async <Result = BackupReport>({ node }: TestMember, verb: string, args: object = {}): Promise<Result> =>
-  (await node.operations.call(`backup.${verb}`, { ...args, isConfirmed: true })) as Result
+  (await node.operations.call(`backup.${verb}`, { ...args, ...(verb === 'restore' && { isConfirmed: true }) })) as Result
 const count = async ({ node }: TestMember, name: string): Promise<number | undefined> => (await node.request(name, COUNT)).payload[0]
 const fails = (attempt: Promise<unknown>, message: string, code = 'ERR_CONTROL_BACKUP'): Promise<void> =>
   expect(attempt).rejects.toMatchObject({ code, message: expect.stringContaining(message) })

@@ -72,8 +72,8 @@ test.each(Object.entries(CASES))(
     await a.control.delete(spec.name, { kind: spec.kind, wait: true, onStays: (what) => said.push(what) })
     expect(said).toEqual(stays === undefined ? [] : [expect.stringContaining(stays)])
     members.skip(GRACE_MS)
-    // The other cluster may ask about a hand-over at any time.
-    await eventually(async () => expect((await keysOf(a)).filter((key) => !key.includes('/handovers/'))).toEqual([]))
+    // The other cluster may ask about a hand-over at any time, and a backup of a deleted tenant may be restored.
+    await eventually(async () => expect((await keysOf(a)).filter((key) => !/\/(handovers|deleted-tenants)\//.test(key))).toEqual([]))
     expect(a.control.stats()).toMatchObject({ backups: [], schedules: [] })
     expect([a.control.stats().states, a.control.state().observed.handOvers?.size]).toEqual([{}, 0])
     await eventually(async () => expect(await a.node.operations.call('status')).toMatchObject({ problems: [] }))

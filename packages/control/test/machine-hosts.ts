@@ -14,7 +14,7 @@ import type { Members, TestMember } from './members.ts'
 export const OPTIONS: TestOptions = { timeout: 240_000, skip: !!(await inspectHost()).problem }
 export const MIB: number = 1 << 20
 export const call = async ({ node }: TestMember, verb: string, args: object): Promise<BackupReport> =>
-  (await node.operations.call(`backup.${verb}`, { ...args, isConfirmed: true })) as BackupReport
+  (await node.operations.call(`backup.${verb}`, { ...args, ...(verb === 'restore' && { isConfirmed: true }) })) as BackupReport
 
 export interface Host extends TestMember {
   readonly folder: string

@@ -51,8 +51,9 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   await reaches(/^running/)
   expect(existsSync(fileOf(other.node.id, ''))).toBe(false)
 
-  for (const operation of ['stop', 'start', 'delete-disks', 'run-machine'])
-    await expect(asTenant('other', operation, { workload: NAME, machine: NAME })).rejects.toThrow(`there is no workload ${NAME}`)
+  for (const operation of ['stop', 'start', 'delete-disks'])
+    await expect(asTenant('other', operation, { workload: NAME })).rejects.toThrow(`there is no workload ${NAME}`)
+  await expect(asTenant('other', 'run-machine', { machine: NAME })).rejects.toThrow(`there is no workload ${NAME}`)
   await expect(asTenant('acme', 'run-machine', { machine: 'db', id: 'acme/more' })).rejects.toThrow('there is no workload acme/more')
   await asTenant('acme', 'stop', { workload: NAME, timeoutMs: 0 })
   await reaches(/^stopped/)

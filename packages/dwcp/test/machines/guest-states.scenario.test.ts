@@ -173,8 +173,9 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     const a = await openSite('a')
     await a.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'shop/vm' })
     try {
-      for (const name of ['pause', 'resume', 'reboot', 'power-button', 'console.read', 'console.type']) {
-        const call = (caller: object) => a.node.operations.call(name, { workload: 'shop/vm', timeoutMs: 0, data: '' }, caller)
+      const orders = { pause: {}, resume: {}, reboot: { timeoutMs: 0 }, 'power-button': {}, 'console.read': {}, 'console.type': { data: '' } }
+      for (const [name, args] of Object.entries(orders)) {
+        const call = (caller: object) => a.node.operations.call(name, { workload: 'shop/vm', ...args }, caller)
         await expect(call({ role: 'caller' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
         await expect(call({ role: 'admin', tenant: 'bank' })).rejects.toThrow('there is no workload shop/vm')
         await call({ role: 'deployer', tenant: 'shop' })

@@ -4,10 +4,10 @@ packages:
   - examples
   - scripts
 catalog:
-  '@types/node': ^20
-  tsup: 8.5.1
+  '@types/node': ^26
+  tsup: 9.0.0
   typescript: 6.0.3
-  vitest: 4.1.12
+  vitest: 5.1.2
 # pnpm always installs the root's dependencies, and `npm start` needs no linters. So they belong to scripts/, and are only linked to the root.
 publicHoistPattern:
   - '@arethetypeswrong/cli'
@@ -16,11 +16,10 @@ publicHoistPattern:
   - oxlint
   - oxlint-tsgolint
   - publint
-# The root's links serve only the install by URL: see scripts/lay-out.mjs.
-ignoredOptionalDependencies:
-  - '@dwcp/*'
-# pnpm would install these optional peers, which have 200 MB. Only `npm run test:cloud` needs them, and it installs them itself.
 overrides:
+  # The root's links serve only the install by URL: see scripts/lay-out.mjs.
+  'dwcp>@dwcp/*:optional': '-'
+  # pnpm would install these optional peers, which have 200 MB. Only `npm run test:cloud` needs them, and it installs them itself.
   '@dwcp/cloud>@aws-sdk/client-ec2': '-'
   '@dwcp/cloud>@azure/arm-compute': '-'
   '@dwcp/cloud>@azure/identity': '-'

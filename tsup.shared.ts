@@ -20,9 +20,6 @@ const oneByteComments = {
   },
 }
 
-/** Before version 24, Node adds these symbols to its main realm alone, so that the sandbox of Jest lacks them. They are Node's own. */
-const DISPOSE_SYMBOLS = "Symbol.dispose ??= Symbol.for('nodejs.dispose'); Symbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');"
-
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
 const PLAIN_EXPORTS = 'module.exports = { ...module.exports };'
 
@@ -38,9 +35,7 @@ export function library(
     shims: true,
     sourcemap: true,
     clean: true,
-    target: 'node20',
-    // The directive counts only as the first statement.
-    banner: ({ format }: { format: string }) => ({ js: `${format === 'cjs' ? '"use strict"; ' : ''}${DISPOSE_SYMBOLS}` }),
+    target: 'node26',
     footer: ({ format }: { format: string }) => (format === 'cjs' ? { js: PLAIN_EXPORTS } : {}),
     plugins: [requireLazily, ...plugins, oneByteComments],
     ...options,

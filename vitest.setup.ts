@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, afterEach, beforeEach, expect } from 'vitest'
 
 /** Compares bytes at once. Vitest would compare them one by one, which takes a second for a few hundred thousand. */

@@ -10,7 +10,7 @@ export default defineConfig({
   // `dist` is not cleaned, because a benchmark may be running from it.
   clean: false,
   silent: true,
-  target: 'node20',
+  target: 'node26',
   esbuildOptions(options) {
     options.outbase = '.'
   },

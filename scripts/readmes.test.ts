@@ -37,7 +37,7 @@ function run(code: string, files: Readonly<Record<string, string>>): { readonly 
   mkdirSync(join(cwd, 'node_modules', '@dwcp'), { recursive: true })
   for (const { name, directory } of publishable()) symlinkSync(directory, join(cwd, 'node_modules', name))
   // The collection at the end makes Node complain of each file that was left open.
-  const program = transformSync(`${code}\ngc()\nawait new Promise(setImmediate)`, { loader: 'ts', target: 'node20' }).code
+  const program = transformSync(`${code}\ngc()\nawait new Promise(setImmediate)`, { loader: 'ts', target: 'node26' }).code
   for (const [name, text] of Object.entries({ ...files, 'main.mjs': program })) writeFileSync(join(cwd, name), text)
   const env = { ...process.env, TMPDIR: cwd }
   const { status, stdout, stderr } = spawnSync(process.execPath, ['--expose-gc', 'main.mjs'], {

@@ -8,29 +8,23 @@ import { build } from './build.mjs'
 import { installSystemPackages } from './system-packages.mjs'
 import { ownPnpm, root, show } from './workspace.mjs'
 
-const PNPM = 'pnpm@12.21.0'
-/** The first minor version that our tools run on, by major version. They run on all later major versions. */
-const OLDEST_NODE = { 20: 19, 22: 12 }
+const PNPM = 'pnpm@12.31.0'
+const OLDEST_NODE = 26
 const PURPOSES = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'kvm', 'languages', 'install', 'release', 'windows']
-/** These only run the product, so they go without the linters, the second Node and the benchmarks. */
+/** These only run the product, so they go without the linters and the benchmarks. */
 const LIGHT_PURPOSES = ['start', 'vm', 'install']
 
 const { values } = parseArgs({ options: { for: { type: 'string', default: 'develop' } } })
 if (!PURPOSES.includes(values.for)) fail(`--for ${values.for}: give one of ${PURPOSES.join(', ')}`)
 const filters = LIGHT_PURPOSES.includes(values.for) ? ['--filter=@dwcp/cli...', '--filter=examples'] : []
 
-checkNode()
+if (Number.parseInt(process.versions.node, 10) < OLDEST_NODE)
+  fail(`Node ${process.versions.node} is too old: install Node ${OLDEST_NODE} or later`)
 installSystemPackages(values.for)
 installNpmPackages()
 console.log('setup: building')
 if (build(filters) !== 0) fail('the build failed; what is wrong stands above')
 if (['test', 'bench'].includes(values.for)) await buildTestGuest()
-
-function checkNode() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  if (major > 22 || minor >= (OLDEST_NODE[major] ?? Number.POSITIVE_INFINITY)) return
-  fail(`Node ${process.versions.node} is too old for the tools: install Node 20.19, 22.12 or later (20 and 24 are tested)`)
-}
 
 function installNpmPackages() {
   // pnpm cannot go on from a folder that `npm install` has made or changed.

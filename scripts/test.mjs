@@ -16,7 +16,7 @@ const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cp
 const idleMsAtStart = idleMs()
 const parameters = process.argv.slice(2)
 const narrowed = parameters.some((one) => !one.startsWith('-') || /^(-t|--(testNamePattern|project|changed|shard|dir)\b)/.test(one))
-const isWhole = !narrowed && process.env['DWCP_NODE'] === undefined
+const isWhole = !narrowed
 const areScenarios = parameters.join(' ') === '--project=scenarios'
 const measured = (isWhole || areScenarios) && process.env['DWCP_COVERAGE'] === '1'
 const reportFile = join(root, 'coverage', 'vitest.json')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { quantileOf, spreadOf } from './statistics.ts'
 
@@ -17,8 +17,8 @@ test('a quantile other than the median is always one of the values, by the neare
   ).toBe(198)
 })
 
-test('the value of a spread lies between its bounds', () => {
-  fc.assert(
+test('the value of a spread lies between its bounds', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.double({ noNaN: true, min: -1e9, max: 1e9 }), { minLength: 1 }),
       fc.double({ min: 0, max: 1, noNaN: true }),

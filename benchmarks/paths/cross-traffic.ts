@@ -36,7 +36,7 @@ answerParent({
     make(load).catch((error: unknown) => {
       console.error(error)
       process.exitCode = 1
-      process.disconnect()
+      process.disconnect?.()
     })
   },
 })

@@ -1,5 +1,5 @@
 import { strictEqual } from 'node:assert'
-import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto'
+import { generateKeyPairSync, type KeyObject } from 'node:crypto'
 import type { Case, Measurement, Suite } from '../harness/suite.js'
 import Signer, { type Scheme } from './programs/classes/signer.js'
 import { Stage } from './programs/stage.js'
@@ -27,7 +27,7 @@ export const suite: Suite = {
   ],
 }
 
-function signatureCase(scheme: Scheme, { privateKey, publicKey }: KeyPairKeyObjectResult): Case {
+function signatureCase(scheme: Scheme, { privateKey, publicKey }: Record<'privateKey' | 'publicKey', KeyObject>): Case {
   const pkcs8 = privateKey.export({ type: 'pkcs8', format: 'der' })
   const spki = publicKey.export({ type: 'spki', format: 'der' })
   return signerCase(scheme, ['sign', 'verify'], async (signer) => {

@@ -23,7 +23,7 @@ export async function refillHost(fleet: FleetClient, host: string, signal: Abort
   await fleet.nodes.get(host).undrain({ signal })
   const prefix = prefixOf(host)
   // Each answer is one page of the keys that are left.
-  for (let isMore = true; isMore; ) {
+  for (let isMore = true; isMore;) {
     const page = await fleet.call('kv.range', { prefix }, { signal })
     const names = page.entries.map(({ key }) => key.slice(prefix.length))
     await fewAtOnce(names, signal, async (name) => {

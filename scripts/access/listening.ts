@@ -2,8 +2,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 export type Listening =
-  | { readonly kind: 'tcp' | 'udp'; readonly isOnLoopback: boolean; readonly port: number }
-  | { readonly kind: 'unix'; readonly path: string }
+  { readonly kind: 'tcp' | 'udp'; readonly isOnLoopback: boolean; readonly port: number } | { readonly kind: 'unix'; readonly path: string }
 
 const TCP_LISTEN = '0A'
 const UNIX_ACCEPTS = '00010000'

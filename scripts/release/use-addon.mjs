@@ -19,7 +19,7 @@ const { zstd, lz4 } = native.codecBackend()
 const others = { chunks: native.chunkBackend(), deltas: native.deltaBackend(), pages: native.pageDeltaBackend() }
 const backends = { zstd, lz4, xxh3: hash.backend, blake3: blake3.backend, ...others, streams: native.streamBackend(true) }
 
-if (zstd.canEncode) same(await native.zstdDecompress(await native.zstdCompress(target), { maxBytes: BYTES }))
+same(await native.zstdDecompress(await native.zstdCompress(target), { maxBytes: BYTES }))
 same(await native.lz4Decompress(await native.lz4Compress(target), { lengthBytes: BYTES }))
 same(await native.deltaApply(await native.deltaMatch(target, base), base, { lengthBytes: BYTES }))
 const pages = base.slice()

@@ -107,7 +107,7 @@ async function changePages(folder: string, pages: number, seed: number): Promise
   const ask = async (execute: string, values?: object): Promise<void> => {
     socket.write(JSON.stringify({ execute, arguments: values }))
     // Events and the greeting come between the answers.
-    for (let line = ''; !line.startsWith('{"return"'); line = (await lines.next()).value)
+    for (let line = ''; !line.startsWith('{"return"'); line = (await lines.next()).value ?? '{"error": "QEMU has hung up"}')
       if (line.startsWith('{"error"')) throw new Error(`QEMU has refused ${execute}: ${line}`)
   }
   const onDisk = (command: string): Promise<void> =>

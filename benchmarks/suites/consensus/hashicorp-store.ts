@@ -19,7 +19,7 @@ export async function hashicorpStore(port: number): Promise<Store> {
   let asked = 0
   let changed: (changes: number) => void = () => undefined
   let rest: Buffer = Buffer.alloc(0)
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     rest = rest.length > 0 ? Buffer.concat([rest, bytes]) : bytes
     let changes = 0
     while (rest.length >= HEAD_BYTES) {

@@ -8,7 +8,7 @@ export function bytesField(number: number, value: Uint8Array): Buffer {
 /** Returns all fields with this number, in order. A numeric field is returned as its encoded bytes. */
 export function fieldsOf(message: Buffer, number: number): readonly Buffer[] {
   const found: Buffer[] = []
-  for (let at = 0; at < message.length; ) {
+  for (let at = 0; at < message.length;) {
     const key = readVarint(message, at)
     const start = key.end
     const value = readVarint(message, start)

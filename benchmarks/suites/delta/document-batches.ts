@@ -43,7 +43,7 @@ export async function encodeInBatches(version: Uint8Array, before: Uint8Array | 
 /** Splits JSON lines into documents. */
 export function documentsOf(lines: Uint8Array): readonly Uint8Array[] {
   const documents: Uint8Array[] = []
-  for (let from = 0; from < lines.length; ) {
+  for (let from = 0; from < lines.length;) {
     const found = lines.indexOf(NEWLINE, from)
     const end = found < 0 ? lines.length : found
     documents.push(lines.subarray(from, end))

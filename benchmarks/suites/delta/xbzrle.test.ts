@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodePage, encodePage, PAGE_BYTES } from './xbzrle.ts'
 
@@ -16,9 +16,9 @@ test('a page that did not change is nothing, and one that changed everywhere doe
   expect(encodePage(page, new Uint8Array(PAGE_BYTES))).toBeUndefined()
 })
 
-test('what is encoded decodes to the later page', () => {
+test('what is encoded decodes to the later page', async () => {
   const change = fc.record({ at: fc.nat(PAGE_BYTES - 1), bytes: fc.uint8Array({ minLength: 1, maxLength: 300 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
       const before = new Uint8Array(PAGE_BYTES)
       const after = new Uint8Array(PAGE_BYTES)

@@ -131,7 +131,7 @@ class PlaneRun {
     const { classes, classesAtOnce, patienceMs, splitMs } = this.#size
     const program = await buildProgram(new URL('../idle/counter.js', import.meta.url))
     const beganMs = performance.now()
-    for (let count = 0; count < classes; ) {
+    for (let count = 0; count < classes;) {
       count = Math.min(classes, count + classesAtOnce)
       await this.#apply(program, count)
     }

@@ -64,7 +64,7 @@ async function exchange(question: Buffer, expected: Buffer | string): Promise<nu
   const beganMs = performance.now()
   const answer = Buffer.from(expected)
   socket.write(question)
-  for (let at = 0; at < answer.length; ) {
+  for (let at = 0; at < answer.length;) {
     const piece = await pieces.next()
     if (piece.done || !piece.value.equals(answer.subarray(at, at + piece.value.length))) throw new Error(`byte ${at} of an answer is wrong`)
     at += piece.value.length

@@ -156,7 +156,7 @@ export function socketTarget(way: Way, { kind, memoryBytes, count }: Work): End 
         way === 'unix'
           ? connect(address)
           : connect({ host: HOST, port: Number(address), noDelay: true, ...(way === 'onread' && { onread }) })
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         if (kind === 'ping') {
           chunks = [chunk]
           socket.write(chunk)

@@ -88,6 +88,6 @@ function figure(name: string, ours: boolean, what: string, ...sizes: readonly nu
 async function bundle(): Promise<string> {
   const outDir = join(BENCHMARKS, 'build')
   const entry = { 'sync-figures': join(BENCHMARKS, '..', 'packages', 'ass', 'test', 'sync', 'figures', 'child.ts') }
-  await build({ entry, outDir, format: ['esm'], target: 'node20', outExtension: () => ({ js: '.mjs' }), config: false, silent: true })
+  await build({ entry, outDir, format: ['esm'], target: 'node26', outExtension: () => ({ js: '.mjs' }), config: false, silent: true })
   return join(outDir, 'sync-figures.mjs')
 }

@@ -50,7 +50,7 @@ export class PatternCheck {
 
   see(bytes: Uint8Array, offset: number = this.#at): void {
     this.#at = offset
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const from = this.#at % BLOCK_BYTES
       const length = Math.min(bytes.length - done, BLOCK_BYTES - from)
       this.wrong ||= Buffer.compare(bytes.subarray(done, done + length), block.subarray(from, from + length)) !== 0

@@ -14,5 +14,5 @@ function run(file, variables) {
 run('test/raft/simulation.test.ts', { DWCP_RAFT_MINUTES: String(eachMinutes) })
 run('test/pbft/simulation.test.ts', { DWCP_PBFT_MINUTES: String(eachMinutes) })
 // This test counts switches instead of minutes, so it is repeated.
-for (const endMs = Date.now() + eachMinutes * 60_000; Date.now() < endMs; )
+for (const endMs = Date.now() + eachMinutes * 60_000; Date.now() < endMs;)
   run('test/switch/switch.test.ts', { DWCP_SEED: String(Date.now()), DWCP_DRIVER_SWITCHES: '200', DWCP_CORE_SWITCHES: '2000' })

@@ -22,7 +22,7 @@ async function anonymous({ address }: Pick<Server, 'address'>, options: Connecti
   const socket = connectTls({ port: address.port, host: '127.0.0.1', rejectUnauthorized: false, ...options })
   onTestFinished(() => void socket.destroy())
   const parts: Buffer[] = []
-  socket.on('data', (part) => parts.push(part)).on('error', () => undefined)
+  socket.on('data', (part: Buffer) => parts.push(part)).on('error', () => undefined)
   const over = new Promise<string>((resolve) => void socket.once('close', () => resolve(Buffer.concat(parts).toString('latin1'))))
   await once(socket, 'secureConnect')
   return { socket, over }

@@ -2,7 +2,6 @@ import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { connect as connectTls, createServer } from 'node:tls'
-import { Deferred } from '@dwcp/base'
 import { type Address, silentLogger } from '@dwcp/interface'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { connect, type ListenOptions, listen, requestEnrollment, type Server } from '../src/index.ts'
@@ -85,7 +84,7 @@ describe.runIf(hasGroup())('with OpenSSL 3.5', () => {
 
   test('a listener refuses a classical caller and warns of it, also with a renewed certificate', async () => {
     const warnings: unknown[] = []
-    const renewed = new Deferred()
+    const renewed = Promise.withResolvers<void>()
     async function* rotations() {
       yield b
       renewed.resolve()

@@ -29,7 +29,7 @@ beforeAll(async () => {
     noExternal: [/./],
     shims: true,
     banner: { js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);" },
-    target: 'node20',
+    target: 'node26',
     silent: true,
     esbuildOptions: (options) => {
       options.conditions = ['@dwcp/source', 'import', 'default']
@@ -197,7 +197,7 @@ test(
       }
     })()
     // Ends after KILLS processes were killed and the last one's file has arrived.
-    for (let kills = 0, files = 0, isUnderWay = true; kills < KILLS || isUnderWay; ) {
+    for (let kills = 0, files = 0, isUnderWay = true; kills < KILLS || isUnderWay;) {
       const goal = kills < KILLS ? String(Math.floor((draw() * FILE_BYTES) / 5)) : 'Infinity'
       const child = start('give', from, String(server.address.port), `file ${files}`, goal)
       const told = once(child, 'message')

@@ -45,7 +45,7 @@ export async function openProxy(
       [client, server, true],
       [server, client, false],
     ] as const) {
-      from.on('data', (bytes) => {
+      from.on('data', (bytes: Buffer) => {
         const pass = (): void => {
           if (to.write(damage(bytes, toServer, before))) return
           from.pause()

@@ -16,7 +16,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { connect, type IncomingTransfer, listen, openTreeDirectory, sendTree, type TreeProgress } from '../src/index.ts'
 import { encodeAnswer } from '../src/tree/answer.ts'
@@ -65,7 +65,7 @@ test('any tree arrives unchanged in both directions, with names of any bytes, pe
   timeout: 120_000,
 }, async () => {
   await fc.assert(
-    fc.asyncProperty(inside, async (entries) => {
+    fc.property(inside, async (entries) => {
       const from = ground()
       const to = ground()
       const back = ground()

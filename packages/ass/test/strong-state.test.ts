@@ -1,6 +1,6 @@
 import { eventually } from '@dwcp/compliance'
 import { ManualClock } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeValue } from '../src/crdt/value.ts'
 import { Replica } from '../src/replica/replica.ts'
@@ -146,10 +146,10 @@ test('the machine has a limit, and continues from a snapshot as it would have', 
   }
 })
 
-test('a mutated command never stops the machine', () => {
+test('a mutated command never stops the machine', async () => {
   const whole = encodeWrite({ ...write('k', encodeValue({ x: [1, 'two'] })), fields: ['x'] })
   const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (bytes) => {
       const machine = new MapMachine(() => undefined)
       const mutated = bytes.reduce((command, [at, byte]) => command.with(at, byte), whole)
@@ -211,7 +211,7 @@ test('a full machine forgets its oldest deletions, with their copies and the val
     ({ key }) => void forgotten.push(key),
   )
   await lagging.restore(machine.snapshot())
-  for (let key = 0; apply(String(key).padEnd(1000), 0, 2) === OUTCOME.applied; ) key++
+  for (let key = 0; apply(String(key).padEnd(1000), 0, 2) === OUTCOME.applied;) key++
   expect([machine.wantedVersion, apply('new', 2000, 2), apply('new', 2000, 3)]).toEqual([3, OUTCOME.full, OUTCOME.applied])
   expect(['old', 'live'].map((key) => machine.maps.get('m')?.has(key))).toEqual([false, true])
   expect([copies.keys('m'), replica.keys(spaceOf('map', 'm'))]).toEqual([['live'], []])

@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
 
 const readerOf = (bytes: Uint8Array): ByteReader => new ByteReader(bytes, (reason, offset) => new Error(`${reason} at ${offset}`))
 
-test('whatever is written is read back, wherever the memory had to grow', () => {
+test('whatever is written is read back, wherever the memory had to grow', async () => {
   const field = fc.oneof(
     fc.record({ kind: fc.constant('u8' as const), value: fc.nat(255) }),
     fc.record({ kind: fc.constant('u16' as const), value: fc.nat(65_535) }),
@@ -19,7 +19,7 @@ test('whatever is written is read back, wherever the memory had to grow', () => 
     kind: fc.constantFrom('text' as const, 'text16' as const),
     value: fc.string({ unit: 'grapheme', maxLength: 400 }),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(field, text), { maxLength: 100 }), (fields) => {
       const to = new ByteWriter()
       for (const one of fields) {

@@ -8,7 +8,7 @@ import { renameOver, requireSyncableFiles, syncDirectory } from './system/files.
 /** Writes all bytes at `position`. A single write may take only some of them, for example on a disk that is almost full. */
 export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number | null = null): Promise<void> {
   // This ends, because each call writes at least one byte or throws.
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, done, bytes.length - done, position === null ? null : position + done)
     done += bytesWritten
   }

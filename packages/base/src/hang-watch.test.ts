@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Deferred } from './deferred.js'
 import { HANG_MS } from './failover-limits.js'
 import { HangWatch } from './hang-watch.js'
 
@@ -14,7 +13,7 @@ function watch(ask: () => Promise<unknown>, isExcused = () => false) {
 }
 
 test('a question that stays open for the limit is a hang, which ends with its answer', async () => {
-  const answer = new Deferred()
+  const answer = Promise.withResolvers<void>()
   const ask = vi.fn<() => Promise<unknown>>(() => answer.promise)
   const { watched, changes } = watch(ask)
   const { signal } = watched
@@ -36,7 +35,7 @@ test('slow answers are no hang, and failures are no answers', async () => {
 
 test('excused time does not count, and a watch that is disposed reports nothing', async () => {
   let isExcused = true
-  const never = () => new Deferred().promise
+  const never = () => Promise.withResolvers<void>().promise
   const excused = watch(never, () => isExcused)
   const disposed = watch(never)
   disposed.watched[Symbol.dispose]()

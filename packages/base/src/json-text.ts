@@ -6,9 +6,6 @@ export function parseJsonText(text: string, refuse: (reason: string, cause: unkn
     // Editors of Windows begin files with a byte order mark.
     return JSON.parse(text.replace(/^\uFEFF/, ''))
   } catch (cause) {
-    const reason = messageOf(cause).replaceAll(/\s+/g, ' ')
-    // Node 20 gives only the position.
-    const [, position] = /at position (\d+)$/.exec(reason) ?? []
-    throw refuse(position === undefined ? reason : `${reason} (line ${text.slice(0, Number(position)).split('\n').length})`, cause)
+    throw refuse(messageOf(cause).replaceAll(/\s+/g, ' '), cause)
   }
 }

@@ -24,7 +24,7 @@ test.each([
   expect(await verdicts(publicKey, new Uint8Array(0), digest)).toEqual([false, false])
 })
 
-test('a signature with the nonce 0 is refused, which Node 20 alone would accept', async () => {
+test('a signature with the nonce 0 is refused', async () => {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519')
   const seed = privateKey.export({ type: 'pkcs8', format: 'der' }).subarray(-32)
   const secret = (numberOf(sha512(seed).subarray(0, 32)) & (2n ** 254n - 8n)) | (2n ** 254n)

@@ -1,8 +1,8 @@
 import { type KeyObject, verify } from 'node:crypto'
 import { promisify } from 'node:util'
 
-// Node 24 refuses an EdDSA signature if its key or its first half is a point of small order, and Node 20 accepts it. The owner of any key
-// can make such a signature, and nodes must agree on each verdict. So it is refused here, whatever the version of Node says.
+// Whether an EdDSA signature is refused if its key or its first half is a point of small order depends on the build of Node. The owner of
+// any key can make such a signature, and nodes must agree on each verdict. So it is refused here.
 
 interface Curve {
   readonly pointBytes: number

@@ -1,6 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Deferred } from './deferred.ts'
 import { SharedAbort } from './shared-abort.ts'
 import { WorkQueue } from './work-queue.ts'
 
@@ -13,9 +12,9 @@ function open() {
   const queue = new WorkQueue(1)
   const ending = new SharedAbort()
   const begun = [] as string[]
-  const ends = new Map<string, Deferred>()
+  const ends = new Map<string, PromiseWithResolvers<void>>()
   const add = (key: string, kind?: Kind): Promise<unknown> => {
-    const end = new Deferred()
+    const end = Promise.withResolvers<void>()
     ends.set(key, end)
     return queue.run(key, () => (begun.push(key), end.promise), ending.signal, kind).catch((error: unknown) => error)
   }

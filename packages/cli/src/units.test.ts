@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   formatBitRate,
@@ -15,8 +15,8 @@ import {
 const BYTES = { B: 1, kB: 1e3, MB: 1e6, GB: 1e9, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 }
 
 describe('parseBytes', () => {
-  test('multiplies every whole number by its unit', () => {
-    fc.assert(
+  test('multiplies every whole number by its unit', async () => {
+    await fc.assert(
       fc.property(fc.nat(8_000), fc.constantFrom(...Object.entries(BYTES)), (count, [unit, factor]) => {
         expect(parseBytes(`${count}${unit}`, '--bytes')).toBe(count * factor)
         expect(parseBytes(`${count} ${unit}`, '--bytes')).toBe(count * factor)
@@ -24,8 +24,8 @@ describe('parseBytes', () => {
     )
   })
 
-  test('reads back what formatBytes wrote, within the three digits that it keeps', () => {
-    fc.assert(
+  test('reads back what formatBytes wrote, within the three digits that it keeps', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 40 }), (bytes) => {
         const text = formatBytes(bytes)
         fc.pre(!text.endsWith('TiB'))
@@ -48,8 +48,8 @@ describe('parseBytes', () => {
     },
   )
 
-  test('answers any text with a whole number or ERR_CLI_USAGE', () => {
-    fc.assert(
+  test('answers any text with a whole number or ERR_CLI_USAGE', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         try {
           expect(Number.isSafeInteger(parseBytes(text, 'x'))).toBe(true)

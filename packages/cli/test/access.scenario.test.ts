@@ -9,13 +9,12 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
-import { Deferred } from '@dwcp/base'
 import { ControlClient, startControl } from '@dwcp/control'
 import { type DwcpNode, ROLES, startNode } from '@dwcp/core'
 import { serveApi } from '@dwcp/gateway'
 import { createApiClient } from '@dwcp/gateway/client'
 import { buildProgram } from '@dwcp/program'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { runDashboard } from '../src/dashboard/dashboard.ts'
 import { createOutput } from '../src/output.ts'
@@ -90,7 +89,7 @@ test('whatever roles a user has, she may do exactly what one of them allows', LO
   const roles = fc.array(fc.tuple(fc.constantFrom('', ...TENANTS, 'undeclared'), fc.constantFrom(...ROLES)), { minLength: 1, maxLength: 4 })
   const calls = fc.array(fc.tuple(fc.constantFrom(...TENANTS), fc.constantFrom(...ROLES)), { minLength: 6, maxLength: 6 })
   await fc.assert(
-    fc.asyncProperty(roles, calls, async (held, drawn) => {
+    fc.property(roles, calls, async (held, drawn) => {
       const client = clientOf(...held.map(([tenant, role]) => `dwcp:${tenant && `${tenant}:`}${role}`))
       const may = (tenant: string, needed: (typeof ROLES)[number]): boolean =>
         held.some(([where, role]) => (where === '' || where === tenant) && ROLES.indexOf(role) >= ROLES.indexOf(needed))
@@ -127,7 +126,7 @@ test('a deployer of two tenants uploads a program for the one that she names, an
 
 test.skipIf(!hasChromium)('a tenant’s dashboard shows its workloads alone, and the orders that its roles allow', LONG, async () => {
   vi.stubEnv('DWCP_TOKEN', tokenOf(['dwcp:shop:deployer', 'dwcp:mall:viewer']))
-  const url = new Deferred<string>()
+  const url = Promise.withResolvers<string>()
   const stop = new AbortController()
   const output = createOutput({ json: true, screen: { write: (line: string) => url.resolve(JSON.parse(line).url) }, env: {} })
   const ended = runDashboard({
@@ -185,7 +184,7 @@ test('whatever happens to its files, a gateway serves the last pair that was who
     ['cert', 1, false],
     ['key', 1, false],
   ] as const
-  for (const [at, [part, pair, isLink]] of [...fc.sample(step, DRAWS), ...last].entries()) {
+  for (const [at, [part, pair, isLink]] of [...(await fc.sample(step, DRAWS)), ...last].entries()) {
     const path = part === 'cert' ? certPath : keyPath
     const target = isLink ? `${path}.${at}` : path
     rmSync(path, { force: true })

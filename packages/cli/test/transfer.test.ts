@@ -226,7 +226,7 @@ test(`killed ${KILLS} times at any moment, either end, and run again, all is the
   plant(from)
   const whole = contents(from)
   let latestMs = 150
-  for (let kill = 0; kill < KILLS; ) {
+  for (let kill = 0; kill < KILLS;) {
     const to = ground()
     const first = await serve(to)
     const sender = start('send', `${from}/`, first.at, '--retry-for', '0', '--json')

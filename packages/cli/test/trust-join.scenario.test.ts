@@ -25,13 +25,13 @@ test('a server that invites lets one node join, which then sends it files', { ti
   })
   onTestFinished(() => void child.kill('SIGKILL'))
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-  const { address, token } = JSON.parse((await lines.next()).value)
+  const { address, token } = JSON.parse((await lines.next()).value ?? '')
   const where = `127.0.0.1:${address.port}`
 
   const joined = await run('trust', 'join', token, where, '--node-id', 'a', ...at('a'), '--json')
   expect(joined).toMatchObject({ status: 0 })
   expect(lastObject(joined)).toMatchObject({ nodeId: 'a', cluster: 'lab' })
-  expect(JSON.parse((await lines.next()).value)).toMatchObject({ event: 'joined', peer: 'a' })
+  expect(JSON.parse((await lines.next()).value ?? '')).toMatchObject({ event: 'joined', peer: 'a' })
   expect(await run('send', join(home, 'one'), `dwcp://${where}/`, ...at('a'))).toMatchObject({ status: 0 })
   expect(await readFile(join(home, 'served', 'one'), 'utf8')).toBe('a file')
 
@@ -64,8 +64,8 @@ test('a node that invites lets others join, and its peers hear over their links 
     const child = spawn(process.execPath, [main, ...command, ...place, ...at(name)], { stdio: ['ignore', 'pipe', 'inherit'] })
     onTestFinished(() => void child.kill('SIGKILL'))
     const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-    const { address, token } = JSON.parse((await lines.next()).value)
-    return { where: `127.0.0.1:${address.port}`, token, next: async () => JSON.parse((await lines.next()).value) }
+    const { address, token } = JSON.parse((await lines.next()).value ?? '')
+    return { where: `127.0.0.1:${address.port}`, token, next: async () => JSON.parse((await lines.next()).value ?? '') }
   }
   const first = await start('first', 'run', 'kv', '--invite')
   expect(await run('trust', 'join', first.token, first.where, '--node-id', 'second', ...at('second'))).toMatchObject({ status: 0 })

@@ -52,7 +52,7 @@ async function* followNode(call: Call, signal: AbortSignal | undefined): AsyncGe
     onError: (error) => left.abort(error),
   })
   // Ends with the watch, or when the reader leaves.
-  for (let shown: FleetState | undefined; ; ) {
+  for (let shown: FleetState | undefined; ;) {
     await news.until(() => latest !== shown, systemClock, changes?.isWaiting ? RETRY_MS : IDLE_MS, left.signal)
     left.signal.throwIfAborted()
     shown = latest

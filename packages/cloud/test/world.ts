@@ -89,7 +89,7 @@ export class World {
   }
 
   async run(forMs: number): Promise<void> {
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += STEP_MS
       const due = this.#timers.filter(({ atMs }) => atMs <= this.nowMs)
       this.#timers = this.#timers.filter((timer) => !due.includes(timer))

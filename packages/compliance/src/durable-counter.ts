@@ -1,6 +1,6 @@
 // The smallest durable kind of workload: a counter. Its whole state is one record, so each change and each checkpoint is a copy of it.
 import { hash, randomUUID } from 'node:crypto'
-import { Deferred, Notifier } from '@dwcp/base'
+import { Notifier } from '@dwcp/base'
 import {
   type AddDiskOptions,
   type Digest,
@@ -116,7 +116,7 @@ class Counter implements HostedWorkload, PrimaryReplica {
   readonly replica: PrimaryReplica = this
   readonly settings: DurableSettings
   readonly finished: Promise<HostedEnd>
-  readonly #end = new Deferred<HostedEnd>()
+  readonly #end = Promise.withResolvers<HostedEnd>()
   readonly #disk: Map<string, CounterCopy>
   readonly #gate: OutputGate
   readonly #others = new Map<string, ReplicaDisk>()

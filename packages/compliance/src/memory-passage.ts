@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { Deferred, messageOf } from '@dwcp/base'
+import { messageOf } from '@dwcp/base'
 import { type ByteSource, DwcpError, type IncomingObject, isDwcpError, type ObjectProgress, type ObjectReceipt } from '@dwcp/interface'
 
 /** What each end learns when an object breaks. */
@@ -17,7 +17,7 @@ export class Passage {
   readonly #lengthBytes: number | undefined
   readonly #source: AsyncIterator<Uint8Array>
   readonly #onProgress: ((progress: ObjectProgress) => void) | undefined
-  readonly #broken = new Deferred<Break>()
+  readonly #broken = Promise.withResolvers<Break>()
   #how: Break | undefined
   #wake: () => void = () => undefined
   #ackedBytes = 0

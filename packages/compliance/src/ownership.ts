@@ -1,4 +1,3 @@
-import { Deferred } from '@dwcp/base'
 import { type Grant, type GrantChange, isDwcpError, type NodeId, type Ownership } from '@dwcp/interface'
 import { describe, expect, test as plain } from 'vitest'
 
@@ -137,8 +136,8 @@ export function ownershipCompliance(name: string, open: () => Promise<OwnershipL
 
     test('says that it does not know while the target cannot be asked, and knows afterwards', async ({ lab }) => {
       await lab.of('a').create('w')
-      const asked = new Deferred()
-      const answer = new Deferred<boolean>()
+      const asked = Promise.withResolvers<void>()
+      const answer = Promise.withResolvers<boolean>()
       const { granted } = expectAt(lab, 'b', 'a', 1, () => {
         asked.resolve()
         return answer.promise

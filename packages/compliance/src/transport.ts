@@ -1,4 +1,3 @@
-import { Deferred } from '@dwcp/base'
 import type { IncomingObject, MessageTransport, NodeId } from '@dwcp/interface'
 import { describe, expect, test as plain } from 'vitest'
 import { bytesOf, noise, once, until } from './transport-probes.js'
@@ -138,7 +137,7 @@ export function transportCompliance(name: string, create: (ids: readonly NodeId[
     })
 
     test('of a length that is not known arrive as they are made, before the source ends', async ({ all: { a, b } }) => {
-      const seen = new Deferred()
+      const seen = Promise.withResolvers<void>()
       let announced: number | undefined = -1
       b.receiveObject('x', async (_from, object) => {
         announced = object.lengthBytes
@@ -223,7 +222,7 @@ export function transportCompliance(name: string, create: (ids: readonly NodeId[
           yield noise(1_048_576)
         }
       }
-      const released = new Deferred()
+      const released = Promise.withResolvers<void>()
       const started = once<void>((resolve) => {
         b.receiveObject('slow', async (_from, object) => {
           for await (const piece of object.stream) {

@@ -74,7 +74,7 @@ export async function openMonitor({ folder }: Host): Promise<Monitor> {
   const ask = async (execute: string, values?: object): Promise<unknown> => {
     socket.write(JSON.stringify({ execute, arguments: values }))
     for (;;) {
-      const { error, return: result } = JSON.parse((await lines.next()).value)
+      const { error, return: result } = JSON.parse((await lines.next()).value ?? '')
       if (error ?? result !== undefined) return error ? Promise.reject(new Error(error.desc)) : result
     }
   }

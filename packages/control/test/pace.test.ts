@@ -55,7 +55,7 @@ class Fleet {
   run(forMs: number): number {
     const declared = declaredBy([...this.#specs.values()])
     let most = 0
-    for (const untilMs = this.nowMs + forMs; this.nowMs < untilMs; ) {
+    for (const untilMs = this.nowMs + forMs; this.nowMs < untilMs;) {
       const room = this.#pace.room()
       for (const action of chooseActions(room.total === 0 ? [] : this.plan().actions, { busy: this.#busy, declared, room })) {
         this.given.push(action)

@@ -58,7 +58,7 @@ class World {
   }
 
   run(forMs: number, stepMs = 1000): this {
-    for (const untilMs = this.nowMs + forMs; this.nowMs < untilMs; ) this.step(stepMs)
+    for (const untilMs = this.nowMs + forMs; this.nowMs < untilMs;) this.step(stepMs)
     return this
   }
 

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, messageOf } from '@dwcp/base'
+import { messageOf } from '@dwcp/base'
 import { createCounterDriver, eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { ManualClock } from '@dwcp/sim'
@@ -13,7 +13,7 @@ const OPTIONS = { timeout: 180_000 }
 
 test('a full queue wakes a sleeper at once, puts the orders of the loop off, and refuses no other start', OPTIONS, async () => {
   const [program, next] = await Promise.all(['ticker.ts', 'greeter.ts'].map((file) => buildProgram(new URL(file, import.meta.url))))
-  const gate = new Deferred()
+  const gate = Promise.withResolvers<void>()
   const hanging = { ...createCounterDriver(), run: () => gate.promise.then(() => Promise.reject(new Error('it had its turn'))) }
   const members = new Members('a')
   // The node closes only when its starts are over.

@@ -1,7 +1,6 @@
 // Classes on real nodes get releases that are worse than the ones before.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -68,7 +67,7 @@ test('a member that does not lead waits for the report of an upgrade', LONG, asy
   const leader = await eventually(() => all.find(({ control }) => control.stats().isLeader) ?? expect.unreachable())
   const { control } = all.find((member) => member !== leader) ?? expect.unreachable()
   // The leader gets the owner's answer only when the other member has seen the new program run.
-  const seen = new Deferred()
+  const seen = Promise.withResolvers<void>()
   const { operations } = leader.node
   const operate = operations.call.bind(operations)
   vi.spyOn(operations, 'call').mockImplementation(async (name, args, caller) => {

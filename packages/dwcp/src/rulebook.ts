@@ -1,4 +1,4 @@
-import { checkFunction, checkObject, checkString, Deferred, LinkedAbort, unlessAborted } from '@dwcp/base'
+import { checkFunction, checkObject, checkString, LinkedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 
 /** What a node and its gateways need to know of a tenant, who owns the workloads and keys whose names begin with `<name>/`. */
@@ -128,7 +128,7 @@ const LISTED_MAX = 20
 
 /** The rules that a node obeys. Until it is given some, there is no tenant and all is allowed. */
 export class Rulebook implements NodeRules {
-  readonly #opened = new Deferred()
+  readonly #opened = Promise.withResolvers<void>()
   readonly #closing: AbortSignal
   #rules: NodeRules | undefined
   /** Aborts when other rules are given. */
@@ -198,7 +198,7 @@ export class Rulebook implements NodeRules {
       using until = new LinkedAbort(signal, given.signal)
       try {
         yield* this.#rules?.changes?.(until.signal) ?? []
-        await unlessAborted(until.signal, new Deferred().promise)
+        await unlessAborted(until.signal, Promise.withResolvers<void>().promise)
       } catch (error) {
         if (signal.aborted || !given.signal.aborted) throw error
       }

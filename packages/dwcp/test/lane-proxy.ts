@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { Deferred } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
 import { onTestFinished } from 'vitest'
 
@@ -25,7 +24,7 @@ const FAULT_AT_BYTES = 1 << 20
 export async function openLaneProxy(to: Address, fault: 'cut' | 'flip' | 'hold'): Promise<LaneProxy> {
   const sockets = new Set<Socket>()
   const held = new Set<Socket>()
-  const struck = new Deferred()
+  const struck = Promise.withResolvers<void>()
   let leftBytes = FAULT_AT_BYTES
   let isReleased = false
   const server = createServer({ noDelay: true }, (near) => {

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import type { EffectContext } from '@dwcp/core'
 import { kv, loadWorkload } from '@dwcp/core/samples'
@@ -185,7 +184,7 @@ test('a class that sleeps is handed over although the target takes a checkpoint 
 async function cutOff(name: string, isAccepted: boolean): Promise<void> {
   const { handOvers } = paris.first.control
   const decide = Object.getPrototypeOf(handOvers).decide.bind(handOvers)
-  const isCut = new Deferred()
+  const isCut = Promise.withResolvers<void>()
   const spy = vi.spyOn(handOvers, 'decide').mockImplementation(async (...call) => {
     // A question about an earlier offer may still arrive.
     if (call[0] !== name || call[2] !== 'accept') return decide(...call)

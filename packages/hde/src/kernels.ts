@@ -5,10 +5,6 @@ import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 export interface Kernels {
   readonly hash: Pick<Hash, 'xxh3_128' | 'hashPages'>
   readonly images: PageImages
-  /** Whether this host can compress with zstd. If not, LZ4 is used. */
-  readonly zstdEncodes: boolean
-  /** Whether this host's zstd can compress with a reference prefix. */
-  readonly zstdPrefix: boolean
   /** The backend for each purpose, and why it was chosen. */
   readonly backends: Readonly<Record<'zstd' | 'lz4' | 'hash' | 'pages', string>>
 }
@@ -26,8 +22,6 @@ export async function loadKernels(): Promise<DeltaKernels> {
   return {
     hash,
     images,
-    zstdEncodes: zstd.canEncode,
-    zstdPrefix: zstd.canEncodeWithPrefix,
     backends: {
       zstd: `${zstd.kind}: ${zstd.reason}`,
       lz4: `${lz4.kind}: ${lz4.reason}`,

@@ -1,7 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { lz4Compress, lz4Decompress, type ZstdCompressOptions, zstdCompress, zstdDecompress } from '@dwcp/native-rdma/codec'
 import { corrupt } from './errors.js'
-import type { Kernels } from './kernels.js'
 
 /** The methods by which payloads are packed. */
 export const CODECS = { raw: 0, lz4: 1, zstd: 2 } as const
@@ -23,9 +22,9 @@ export function codecName(method: number): keyof typeof CODECS {
   return method === CODECS.raw ? 'raw' : method === CODECS.lz4 ? 'lz4' : 'zstd'
 }
 
-/** Compresses with zstd, or with LZ4 if `level` is 0 or this host has no zstd encoder. */
-export async function pack(kernels: Kernels, source: Uint8Array, level: number): Promise<Packed> {
-  if (level > 0 && kernels.zstdEncodes) return { method: CODECS.zstd, bytes: await zstdCompress(source, { level }) }
+/** Compresses with zstd, or with LZ4 if `level` is 0. */
+export async function pack(source: Uint8Array, level: number): Promise<Packed> {
+  if (level > 0) return { method: CODECS.zstd, bytes: await zstdCompress(source, { level }) }
   return { method: CODECS.lz4, bytes: await lz4Compress(source) }
 }
 
@@ -39,20 +38,18 @@ type StreamOptions = Pick<ZstdCompressOptions, 'tableLogMax' | 'signal'> & { rea
  * share their memory.
  */
 export async function packStream(
-  kernels: Kernels,
   bytes: Uint8Array,
   reference: Uint8Array,
   level: number,
   { lent = false, ...options }: StreamOptions = {},
 ): Promise<Packed> {
   if (bytes.length <= SHORT_BYTES) return { method: CODECS.raw, bytes }
-  const packed = await compress(kernels, bytes, reference, { ...options, level })
+  const packed = await compress(bytes, reference, { ...options, level })
   return lent || packed.bytes.length < bytes.length ? packed : { method: CODECS.raw, bytes }
 }
 
-async function compress(kernels: Kernels, bytes: Uint8Array, reference: Uint8Array, options: ZstdCompressOptions): Promise<Packed> {
-  if (!kernels.zstdEncodes) return { method: CODECS.lz4, bytes: await lz4Compress(bytes) }
-  if (reference.length > 0 && kernels.zstdPrefix) {
+async function compress(bytes: Uint8Array, reference: Uint8Array, options: ZstdCompressOptions): Promise<Packed> {
+  if (reference.length > 0) {
     try {
       return { method: REFERRING, bytes: await zstdCompress(bytes, { ...options, prefix: reference }) }
     } catch (error) {

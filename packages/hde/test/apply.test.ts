@@ -35,37 +35,30 @@ describe.each(BACKENDS)('on %s', (backend) => {
     const kinds = fc.array(fc.integer({ min: 0, max: 6 }), { minLength: PAGES, maxLength: PAGES })
     const rounds = fc.array(kinds, { minLength: 1, maxLength: 4 })
     await fc.assert(
-      fc.asyncProperty(
-        rounds,
-        fc.constantFrom('datacenter', 'hybrid', 'v1'),
-        fc.integer({ min: 0, max: 15 }),
-        async (all, profile, offset) => {
-          const codec = hde.createCodec({ profile: () => profile })
-          const encoder = codec.encoder(job)
-          const decoder = codec.decoder(job)
-          const other = codec.decoder(job)
-          // The memories start at any alignment.
-          const memories = job.regions.map(({ lengthBytes }) => new Uint8Array(lengthBytes + offset).subarray(offset))
-          for (const round of all.keys()) {
-            for (const [index, { pageBytes }] of job.regions.entries()) {
-              const memory = written(all, round, pageBytes)
-              for (const frame of await encoder.encode(pagesOf(memory, range(PAGES), index, pageBytes))) {
-                const handed = await other.decode(frame)
-                const applied = await decoder.apply(frame, (wanted, lengthBytes) => {
-                  expect([wanted, lengthBytes]).toEqual([index, memory.length])
-                  return memories[wanted] ?? new Uint8Array()
-                })
-                const told = handed.map((chunk) =>
-                  chunk.kind === 'pages' ? { kind: 'applied', region: index, pages: chunk.pages } : chunk,
-                )
-                expect(applied).toEqual(told)
-              }
-              expect(Buffer.compare(memories[index] ?? memory.subarray(1), memory)).toBe(0)
+      fc.property(rounds, fc.constantFrom('datacenter', 'hybrid', 'v1'), fc.integer({ min: 0, max: 15 }), async (all, profile, offset) => {
+        const codec = hde.createCodec({ profile: () => profile })
+        const encoder = codec.encoder(job)
+        const decoder = codec.decoder(job)
+        const other = codec.decoder(job)
+        // The memories start at any alignment.
+        const memories = job.regions.map(({ lengthBytes }) => new Uint8Array(lengthBytes + offset).subarray(offset))
+        for (const round of all.keys()) {
+          for (const [index, { pageBytes }] of job.regions.entries()) {
+            const memory = written(all, round, pageBytes)
+            for (const frame of await encoder.encode(pagesOf(memory, range(PAGES), index, pageBytes))) {
+              const handed = await other.decode(frame)
+              const applied = await decoder.apply(frame, (wanted, lengthBytes) => {
+                expect([wanted, lengthBytes]).toEqual([index, memory.length])
+                return memories[wanted] ?? new Uint8Array()
+              })
+              const told = handed.map((chunk) => (chunk.kind === 'pages' ? { kind: 'applied', region: index, pages: chunk.pages } : chunk))
+              expect(applied).toEqual(told)
             }
+            expect(Buffer.compare(memories[index] ?? memory.subarray(1), memory)).toBe(0)
           }
-          for (const side of [encoder, decoder, other]) side.close()
-        },
-      ),
+        }
+        for (const side of [encoder, decoder, other]) side.close()
+      }),
       { numRuns: IS_WHOLE ? 20 : 10 },
     )
   })

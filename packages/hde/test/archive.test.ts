@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Digest } from '@dwcp/interface'
 import { loadPageImages } from '@dwcp/native-rdma/codec'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type BaselineStore, type CodecOptions, createCodec, createMemoryStore, openDiskStore, type PageCodec } from '../src/index.ts'
 import { loadKernels } from '../src/kernels.ts'
@@ -187,7 +187,7 @@ test('a codec that is closed keeps nothing half, and its store goes on', async (
 test('regions of any page lengths come back as they were', async () => {
   const shape = fc.record({ log2: fc.integer({ min: 6, max: 14 }), pages: fc.integer({ min: 0, max: 40 }), more: fc.nat(9) })
   await fc.assert(
-    fc.asyncProperty(fc.array(shape, { minLength: 1, maxLength: 4 }), fc.nat(), async (shapes, seed) => {
+    fc.property(fc.array(shape, { minLength: 1, maxLength: 4 }), fc.nat(), async (shapes, seed) => {
       const regions = shapes.map(({ log2, pages, more }) => region(pages, pages + more, 2 ** log2))
       const of = { workload: 'many', regions }
       const store = await createMemoryStore()

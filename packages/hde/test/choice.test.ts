@@ -1,5 +1,5 @@
 import { type Clock, systemClock } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createCodec } from '../src/index.ts'
 
@@ -104,9 +104,9 @@ describe('an encoder that knows its link', () => {
     expect(seen).toEqual([true, false, false, true])
   })
 
-  test('refuses an exploration that is no share', () => {
+  test('refuses an exploration that is no share', async () => {
     const ratio = fc.oneof(fc.double({ min: 1.0001 }), fc.double({ max: -1e-9 }), fc.constant(Number.NaN))
-    fc.assert(
+    await fc.assert(
       fc.property(ratio, (explorationRatio) => {
         expect(() => createCodec({ explorationRatio })).toThrow(RangeError)
       }),

@@ -117,26 +117,6 @@ test('the datacenter profile compresses what compresses and leaves the rest alon
   expect(random.stats().wireBytes).toBeLessThan(10 * 16 * PAGE_BYTES + 1000)
 })
 
-test('without a zstd encoder LZ4 serves, old pages help all the same, and the stats and the log say so', async () => {
-  const logged: string[] = []
-  const log = (_: unknown, message: string): void => void logged.push(message)
-  const load = async (): ReturnType<typeof loadKernels> => ({ ...(await loadKernels()), zstdEncodes: false, zstdPrefix: false })
-  const codec = createCodecOn(load, { logger: { debug: log, info: log, warn: log, error: log } })
-  const encoder = codec.encoder(options)
-  const decoder = createCodec().decoder(options)
-  const memory = noise(3, 16 * PAGE_BYTES)
-  const arrived = new Uint8Array(memory.length)
-  store(arrived, await pass(encoder, decoder, pagesOf(memory, range(16))))
-  const before = encoder.stats().wireBytes
-  for (const page of range(16)) memory[page * PAGE_BYTES] = (memory[page * PAGE_BYTES] ?? 0) + 1
-  store(arrived, await pass(encoder, decoder, pagesOf(memory, range(16))))
-  expect(Buffer.compare(arrived, memory)).toBe(0)
-  expect(encoder.stats().wireBytes - before).toBeLessThan(1000)
-  expect(encoder.stats().payloadBytes.zstd).toBe(0)
-  expect(encoder.stats().backends?.lz4).toBeTruthy()
-  expect(logged.some((message) => message.includes('LZ4 is used instead'))).toBe(true)
-})
-
 test('no frame passes the default limit, whatever the pages', async () => {
   const regions = [region(4, 4, 2 * 1024 * 1024)]
   const encoder = createCodec({ profile: () => 'datacenter' }).encoder({ workload: 'w', regions })

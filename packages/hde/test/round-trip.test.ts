@@ -1,6 +1,6 @@
 import type { StateChunk } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createCodec, type EncodingProfile } from '../src/index.ts'
 import { digestOf, noise, PAGE_BYTES, pagesOf, pass, prose, range, region, store } from './support.ts'
@@ -31,7 +31,7 @@ const pagesTouched = (changes: readonly { readonly page: number }[], bound: numb
 
 test.each(PROFILES)('%s: what arrives is what was there, over rounds, growth and the way back on a baseline', async (profile) => {
   await fc.assert(
-    fc.asyncProperty(rounds, fc.integer({ min: 1, max: MAX_PAGES }), async (program, firstPages) => {
+    fc.property(rounds, fc.integer({ min: 1, max: MAX_PAGES }), async (program, firstPages) => {
       const here = createCodec({ profile: () => profile })
       const there = createCodec({ profile: () => profile })
       const memory = new Uint8Array(MAX_PAGES * PAGE_BYTES)

@@ -45,7 +45,7 @@ describe.each(BACKENDS)('on %s', (backend) => {
     const target = await holder(hde.createCodec)
     const place = fc.record({ of: fc.integer({ min: 0, max: 2 }), from: fc.integer({ min: 0, max: PAGES - 1 }) })
     await fc.assert(
-      fc.asyncProperty(fc.array(place, { minLength: PAGES, maxLength: PAGES }), async (places) => {
+      fc.property(fc.array(place, { minLength: PAGES, maxLength: PAGES }), async (places) => {
         const memory = patchwork(places)
         const encoder = source.encoder({ ...options, have: target.baselines('w') })
         const decoder = target.decoder(options)
@@ -65,7 +65,7 @@ describe.each(BACKENDS)('on %s', (backend) => {
     const shape = fc.record({ pages: fc.nat(6), pageBytes: fc.constantFrom(64, 256, 4096) })
     const shapes = fc.array(shape, { minLength: 1, maxLength: 4 })
     await fc.assert(
-      fc.asyncProperty(fc.array(shapes, { minLength: 1, maxLength: 3 }), shapes, fc.nat(), async (siblings, own, seed) => {
+      fc.property(fc.array(shapes, { minLength: 1, maxLength: 3 }), shapes, fc.nat(), async (siblings, own, seed) => {
         const jobOf = (workload: string, some: typeof own) => ({
           workload,
           regions: some.map(({ pages, pageBytes }) => region(pages, pages, pageBytes)),

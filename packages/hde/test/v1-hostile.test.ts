@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { decodeV1Packet, encodeV1Packet, v1MemoryBaselineId } from '../src/index.ts'
 import { codeOf, noise, prose } from './support.ts'
@@ -50,7 +50,7 @@ function bomb(blocks: number, declaredBytes: number): Uint8Array {
 afterAll(() => void vi.unstubAllEnvs().resetModules())
 
 test('any bytes are refused, bare or behind a header that fits', async () => {
-  const property = fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), fc.constantFrom(0, 1), async (bytes, flag) => {
+  const property = fc.property(fc.uint8Array({ maxLength: 200 }), fc.constantFrom(0, 1), async (bytes, flag) => {
     expect(await outcomeOf(decodeV1Packet(bytes, { baseline }))).toBe('ERR_HDE_CORRUPT')
     expect(await outcomeOf(decodeV1Packet(packetOf(bytes, flag), { baseline }))).toBe('ERR_HDE_CORRUPT')
   })

@@ -65,18 +65,13 @@ describe.each(objects)('v1 $name', ({ name, id, baseTier, deltaTier }) => {
 
   test('where libzstd compresses, the head of the frame is theirs as well', async () => {
     const { encodeV1Packet } = await v1On('')
-    const { codecBackend } = await import('@dwcp/native-rdma/codec')
-    // Without a zstd encoder the frame is uncompressed and has another head. CI always has the addon.
-    if (!codecBackend().zstd.canEncode) expect(process.env['CI']).not.toBe('true')
-    else {
-      const pairs = [
-        [await encodeV1Packet(base, { tier: baseTier }), basePacket],
-        [await encodeV1Packet(object, { tier: deltaTier, baseline: { id, bytes: base } }), deltaPacket],
-      ] as const
-      for (const [ours, theirs] of pairs) {
-        const headBytes = frameHeaderBytes(theirs.subarray(HEADER_BYTES))
-        expect(ours.subarray(HEADER_BYTES, HEADER_BYTES + headBytes)).toEqual(theirs.subarray(HEADER_BYTES, HEADER_BYTES + headBytes))
-      }
+    const pairs = [
+      [await encodeV1Packet(base, { tier: baseTier }), basePacket],
+      [await encodeV1Packet(object, { tier: deltaTier, baseline: { id, bytes: base } }), deltaPacket],
+    ] as const
+    for (const [ours, theirs] of pairs) {
+      const headBytes = frameHeaderBytes(theirs.subarray(HEADER_BYTES))
+      expect(ours.subarray(HEADER_BYTES, HEADER_BYTES + headBytes)).toEqual(theirs.subarray(HEADER_BYTES, HEADER_BYTES + headBytes))
     }
   })
 })

@@ -1,5 +1,5 @@
 import { decode, encode } from '@msgpack/msgpack'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { decodeBounded } from './bounded-msgpack.ts'
 
@@ -24,8 +24,8 @@ const value = fc.letrec<{ value: unknown }>((tie) => ({
 })).value
 
 describe('decoding a message of a peer', () => {
-  test('gives back whatever was encoded', () => {
-    fc.assert(
+  test('gives back whatever was encoded', async () => {
+    await fc.assert(
       fc.property(value, (sent) => {
         expect(decodeBounded(encode(sent), decode)).toEqual(sent)
       }),
@@ -39,8 +39,8 @@ describe('decoding a message of a peer', () => {
     expect(decodeBounded(Uint8Array.of(...whole, 0xc0), decode)).toBeUndefined()
   })
 
-  test('never throws, whatever the bytes are', () => {
-    fc.assert(
+  test('never throws, whatever the bytes are', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void decodeBounded(bytes, decode)),
       { numRuns: 2000 },
     )

@@ -15,16 +15,7 @@
  * - `handed-over`: another cluster runs it now.
  */
 export type EndCause =
-  | 'ordered'
-  | 'stopped'
-  | 'finished'
-  | 'exited'
-  | 'failed'
-  | 'not-started'
-  | 'lost'
-  | 'node-closed'
-  | 'node-dead'
-  | 'handed-over'
+  'ordered' | 'stopped' | 'finished' | 'exited' | 'failed' | 'not-started' | 'lost' | 'node-closed' | 'node-dead' | 'handed-over'
 
 /** The end of a workload. */
 export interface Ending {

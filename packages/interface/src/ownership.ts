@@ -18,8 +18,7 @@ export interface Grant {
 
 /** A change of a grant while it is held. */
 export type GrantChange =
-  | { readonly kind: 'lost'; readonly grant: Grant; readonly reason: string }
-  | { readonly kind: 'renewed'; readonly grant: Grant }
+  { readonly kind: 'lost'; readonly grant: Grant; readonly reason: string } | { readonly kind: 'renewed'; readonly grant: Grant }
 
 /**
  * Decides which node may run a workload. There are implementations with a journal on each node, with a replicated log, and with etcd.

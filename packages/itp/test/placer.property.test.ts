@@ -1,6 +1,6 @@
 import type { FleetNode, FleetTask } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   createPlacer,
@@ -91,8 +91,8 @@ function fill(placing: PlacerOptions, known: readonly Partial<FleetNode>[], want
   return { fleet, there, running }
 }
 
-test('no constraint is ever broken, whatever counts', () => {
-  fc.assert(
+test('no constraint is ever broken, whatever counts', async () => {
+  await fc.assert(
     fc.property(options, nodes, tasks, (placing, known, wanted) => {
       const { running, there } = fill(placing, known, wanted)
       for (const one of there) {
@@ -124,8 +124,8 @@ test('no constraint is ever broken, whatever counts', () => {
   )
 })
 
-test('the same fleet and tasks give the same places, and an explanation adds up to its score', () => {
-  fc.assert(
+test('the same fleet and tasks give the same places, and an explanation adds up to its score', async () => {
+  await fc.assert(
     fc.property(options, nodes, tasks, (placing, known, wanted) => {
       const one = fill(placing, known, wanted).running
       const other = fill(placing, known, wanted).running
@@ -145,8 +145,8 @@ test('the same fleet and tasks give the same places, and an explanation adds up 
   )
 })
 
-test('without the node that was chosen, no better one is found', () => {
-  fc.assert(
+test('without the node that was chosen, no better one is found', async () => {
+  await fc.assert(
     fc.property(options, nodes, tasks, (placing, known, wanted) => {
       const placer = createPlacer({ ...placing, workload: wanted.map((one, at) => task(`${at}`, one)) })
       const fleet = placer.fleet()
@@ -166,12 +166,12 @@ test('without the node that was chosen, no better one is found', () => {
   )
 })
 
-test('in any order of the nodes, each task gets the same score, and the same node unless there is a tie', () => {
+test('in any order of the nodes, each task gets the same score, and the same node unless there is a tie', async () => {
   const orders = nodes.chain((known) => {
     const there = known.map((one, at) => node(`n${at}`, one))
     return fc.tuple(fc.constant(there), fc.shuffledSubarray(there, { minLength: there.length }))
   })
-  fc.assert(
+  await fc.assert(
     fc.property(options, orders, tasks, (placing, lists, wanted) => {
       const all = wanted.map((one, at) => task(`t${at}`, { ...one, priority: 0 }))
       const [one = [], other = []] = lists.map((list) => placeInTurn({ ...placing, workload: all }, list, all))

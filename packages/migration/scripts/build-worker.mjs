@@ -38,7 +38,7 @@ if (
     dts: false,
     splitting: false,
     silent: true,
-    target: 'node20',
+    target: 'node26',
     treeshake: true,
     esbuildOptions(options) {
       // Tests from source need no built packages.

@@ -1,5 +1,5 @@
 import { encode } from '@msgpack/msgpack'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { openRig, until } from './rig.ts'
 
@@ -86,7 +86,7 @@ describe('a hostile peer', () => {
     const stranger = rig.peer('c')
     const before = a.disk.get('w')
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(fc.constantFrom('migration', 'ownership'), mutated), { minLength: 20, maxLength: 20 }),
         async (messages) => {
           for (const [channel, bytes] of messages) stranger.transport.send('a', channel, bytes)

@@ -9,7 +9,6 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { Deferred } from '@dwcp/base'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { readLineage, writeLineage } from '../src/machines/disks/lineage.ts'
 import { createQemuDriver } from '../src/machines/driver/qemu-driver.ts'
@@ -174,7 +173,7 @@ describe.skipIf(problem !== undefined)("a keeper's copy", { timeout: 60_000 }, (
       await io('write -P 1 0 10M')
       await replica.gate()
     }
-    const first = new Deferred<boolean>()
+    const first = Promise.withResolvers<boolean>()
     const append: StateDisk['append'] = async (records) => {
       await keeper('k').append(records)
       first.resolve(await isBehind())
@@ -189,12 +188,12 @@ describe.skipIf(problem !== undefined)("a keeper's copy", { timeout: 60_000 }, (
   test('that answers have waited for all along gets its position with its catch-up, whose receipt lets them go out', async () => {
     const { booted, contentOf, filesOf, io, keeper, link, replica } = await openOwner()
     await link('k')
-    const failed = new Deferred()
+    const failed = Promise.withResolvers<void>()
     await link('k', { disk: { append: () => failed.promise } })
     await io('write -P 1 0 64k')
     const answered = replica.gate()
     failed.reject(new Error('the link has failed'))
-    await link('k', { disk: { append: () => new Deferred().promise } })
+    await link('k', { disk: { append: () => Promise.withResolvers<void>().promise } })
     await answered
     expect((await keeper('k').read())?.position?.index).toBeGreaterThan((await readCopyRecord(filesOf('owner')))?.position?.index ?? 0)
     expect(await booted('k')).toBe(await contentOf('owner'))
@@ -211,7 +210,7 @@ describe.skipIf(problem !== undefined)("a keeper's copy", { timeout: 60_000 }, (
     await expect(link('k')).rejects.toMatchObject({ code: 'ERR_MACHINE_NO_ROOM', message: expect.stringMatching(/needs 35 MiB more/) })
     expect(await readdir(join(root, 'k'))).toEqual(['filler'])
     await rm(filler)
-    const acknowledged = new Deferred()
+    const acknowledged = Promise.withResolvers<void>()
     const append: StateDisk['append'] = async (records) => {
       await keeper('k').append(records)
       if ((records[0]?.data.length ?? 0) > 4096) acknowledged.resolve()

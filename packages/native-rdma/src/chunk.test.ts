@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { seeded, stateLike } from '../test/implementations.ts'
 import { addonWith } from './addon/addon.ts'
@@ -18,7 +18,7 @@ test('the kernel and its twin cut at the same places and give the same digests',
   const size = fc.integer({ min: 0, max: 60_000 })
   const average = fc.constantFrom(512, 777, 1024, 4096, 16_384)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.integer(),
       size,
       average,

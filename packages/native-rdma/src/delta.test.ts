@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyStreamsJs } from './delta/delta-apply.ts'
 import { matchStreamsJs } from './delta/delta-match.ts'
@@ -60,7 +60,7 @@ describe.each([
 ] as const)('%s', (_, match, apply) => {
   test('gives back any target, wherever it is said to lie', async () => {
     await fc.assert(
-      fc.asyncProperty(edits, fc.integer({ min: -5_000, max: 10_000 }), async (list, position) => {
+      fc.property(edits, fc.integer({ min: -5_000, max: 10_000 }), async (list, position) => {
         const target = edited(base, list)
         const streams = await match(target, base, { position })
         expect(Buffer.from(await apply(streams, base, { lengthBytes: target.length, position })).equals(target)).toBe(true)
@@ -121,7 +121,7 @@ test('both decoders give the same bytes, or both refuse, whatever was done to th
   }
   let refused = 0
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(...STREAM_NAMES),
       fc.array(fc.record({ at: fc.nat(), value: fc.nat(255) }), { maxLength: 3 }),
       fc.integer({ min: -3, max: 3 }),
@@ -161,7 +161,7 @@ test('the twin needs about as few bytes as the addon', async () => {
 test('both find the same reference for any operations, however much of it there may be', async () => {
   const long = noise(5 << 20, 11)
   await fc.assert(
-    fc.asyncProperty(edits, fc.nat(400_000), async (list, literalBytes) => {
+    fc.property(edits, fc.nat(400_000), async (list, literalBytes) => {
       const target = edited(base, list)
       const streams = await deltaMatch(target, long.subarray(0, 3 << 20))
       const options = { lengthBytes: target.length, literalBytes }

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { loadHash } from './hash.ts'
 import {
@@ -196,7 +196,7 @@ describe.each(ENDS)('by $kind, sealed: $sealed', ({ kind, sealed }) => {
   test('a changed byte is noticed wherever it is', async () => {
     const wire = await wireOf(kind, sealed, [HELLO, randomBytes(9)])
     await fc.assert(
-      fc.asyncProperty(fc.nat(wire.byteLength - 1), fc.integer({ min: 1, max: 255 }), async (at, change) => {
+      fc.property(fc.nat(wire.byteLength - 1), fc.integer({ min: 1, max: 255 }), async (at, change) => {
         const changed = Uint8Array.from(wire, (byte, index) => (index === at ? byte ^ change : byte))
         const { frames, code } = await received(kind, sealed, changed)
         expect(frames.filter(({ intact }) => intact).length).toBeLessThan(2)
@@ -244,7 +244,7 @@ describe.each(ENDS)('by $kind, sealed: $sealed', ({ kind, sealed }) => {
     const opening = openFrameStream(from, optionsOf(kind, sealed, true))
     let taken = 0
     let rest = Buffer.alloc(0)
-    to.on('data', (part) => {
+    to.on('data', (part: Buffer) => {
       const own = part.subarray(0, Math.max(0, before.byteLength - taken))
       if (own.compare(before, taken, taken + own.byteLength) !== 0) to.destroy()
       taken += own.byteLength

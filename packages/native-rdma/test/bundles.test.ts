@@ -22,7 +22,7 @@ beforeAll(async () => {
     outDir: folder,
     format: ['esm', 'cjs'],
     shims: true,
-    target: 'node20',
+    target: 'node26',
     treeshake: true,
     noExternal: ['@dwcp/interface'],
     esbuildOptions(options) {
@@ -87,8 +87,7 @@ test("the README's quick start runs", async () => {
   const code = /```ts\n([\s\S]*?)```/.exec(readme)?.[1]?.replace("'@dwcp/native-rdma'", `'${folder}/index.js'`) ?? ''
   expect(code).toContain('zstdDecompress')
   const work = run(`${code.replaceAll('console.log(', 'void (')}\nconsole.log(true)`)
-  if (codecBackend().zstd.canEncode) expect(await work).toBe(true)
-  else await expect(work).rejects.toThrow('ERR_NATIVE_UNAVAILABLE')
+  expect(await work).toBe(true)
 })
 
 test('in a worker thread dirty pages are exact and jobs complete', async () => {

@@ -4,7 +4,6 @@ import type { Lz4Codec, ZstdCodec } from '../src/compression/codec-backend.ts'
 import type { Codecs } from '../src/compression/codec-choice.ts'
 import { javaScriptLz4, javaScriptZstd } from '../src/compression/codec-js.ts'
 import { nativeLz4, nativeZstd } from '../src/compression/codec-native.ts'
-import { nodeZstd } from '../src/compression/zstd-zlib.ts'
 import { applyPageDeltaJs } from '../src/pages/page-delta-apply.ts'
 import { encodePageDeltaJs } from '../src/pages/page-delta-encode.ts'
 
@@ -13,7 +12,6 @@ export function say(text: string): void {
   process.stderr.write(`@dwcp/native-rdma: ${text}\n`)
 }
 
-const node = nodeZstd()
 const zstd = addonWith('zstd')
 const lz4 = addonWith('lz4')
 for (const { backend } of [zstd, lz4, addonWith('hash')]) {
@@ -21,11 +19,7 @@ for (const { backend } of [zstd, lz4, addonWith('hash')]) {
 }
 
 /** Every implementation that this host has; test/core.test.ts fails in CI where the native ones are missing. */
-export const zstdCodecs: readonly ZstdCodec[] = [
-  ...(zstd.addon ? [nativeZstd(zstd.addon, zstd.backend)] : []),
-  javaScriptZstd('asked for', undefined),
-  ...(node ? [javaScriptZstd('asked for, by zlib', node)] : []),
-]
+export const zstdCodecs: readonly ZstdCodec[] = [...(zstd.addon ? [nativeZstd(zstd.addon, zstd.backend)] : []), javaScriptZstd('asked for')]
 
 export const lz4Codecs: readonly Lz4Codec[] = [...(lz4.addon ? [nativeLz4(lz4.addon, lz4.backend)] : []), javaScriptLz4('asked for')]
 
@@ -44,12 +38,9 @@ function javaScriptPageDeltas(name: string, codecs: Codecs): PageDeltas {
 }
 
 const pages = addonWith('pages').addon
-const javaScriptOnly: Codecs = { zstd: javaScriptZstd('asked for', undefined), lz4: javaScriptLz4('asked for') }
+const javaScriptOnly: Codecs = { zstd: javaScriptZstd('asked for'), lz4: javaScriptLz4('asked for') }
 
-/**
- * The addon, and the JavaScript implementation with three kinds of codecs: without zstd encoding, with Node's zstd, and with the native
- * ones.
- */
+/** The addon, and the JavaScript implementation with Node's zstd and with the native one. */
 export const pageDeltas: readonly PageDeltas[] = [
   ...(pages
     ? [
@@ -62,8 +53,7 @@ export const pageDeltas: readonly PageDeltas[] = [
         },
       ]
     : []),
-  javaScriptPageDeltas('with LZ4', javaScriptOnly),
-  ...(node ? [javaScriptPageDeltas('with zlib', { ...javaScriptOnly, zstd: javaScriptZstd('asked for', node) })] : []),
+  javaScriptPageDeltas('with zlib', javaScriptOnly),
   ...(zstd.addon ? [javaScriptPageDeltas('with libzstd', { ...javaScriptOnly, zstd: nativeZstd(zstd.addon, zstd.backend) })] : []),
 ]
 
@@ -81,7 +71,7 @@ export function seeded(seed: number): () => number {
 /** Bytes that compress like program state: runs, repeats at a distance, and noise. */
 export function stateLike(lengthBytes: number, next: () => number): Uint8Array {
   const bytes = new Uint8Array(lengthBytes)
-  for (let at = 0; at < lengthBytes; ) {
+  for (let at = 0; at < lengthBytes;) {
     const length = Math.min((next() % 300) + 1, lengthBytes - at)
     const kind = next() % 4
     if (kind === 0) bytes.fill(next() & 255, at, at + length)

@@ -136,7 +136,7 @@ async function carry(
   { pages = ALL, baseline }: { readonly pages?: Uint32Array; readonly baseline?: Parameters<Pipe['receive']>[1] } = {},
 ) {
   const sums = { zero: 0, unchanged: 0, full: 0, packedBytes: 0, wireBytes: 0, hashes: Buffer.alloc(0) }
-  for (let left = pages; left.length > 0; ) {
+  for (let left = pages; left.length > 0;) {
     const sending = sender.send(source, { pages: left, baselinePages: baseline ? PAGES : 0 })
     const [sent, received] = await Promise.all([sending, receiver.receive(sink, baseline)])
     expect([sent.pages.join(), received.pages.join()]).toEqual([0, 1].map(() => left.subarray(0, sent.pages.length).join()))

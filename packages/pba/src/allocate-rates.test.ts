@@ -1,5 +1,5 @@
 import { TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { allocateRates, type RateDemand } from './allocator.ts'
 
@@ -19,12 +19,12 @@ const wants = fc
   .map(([names, all]) => all.filter((one) => names.includes(one.class)))
 
 const sumOf = (rates: Iterable<number>): number => [...rates].reduce((sum, one) => sum + one, 0)
-const check = (property: (capacity: number, wants: readonly RateDemand[]) => void): void =>
+const check = (property: (capacity: number, wants: readonly RateDemand[]) => void) =>
   fc.assert(fc.property(rate, wants, property), { numRuns: 2000 })
 
 describe('what is shared out', () => {
-  test('is no more than there is, nor than anybody can use', () => {
-    check((capacity, all) => {
+  test('is no more than there is, nor than anybody can use', async () => {
+    await check((capacity, all) => {
       const rates = allocateRates(capacity, all)
       expect(sumOf(rates.values())).toBeLessThanOrEqual(capacity * (1 + 1e-9))
       for (const { class: name, most } of all) expect(rates.get(name)).toBeLessThanOrEqual(most * (1 + 1e-9))
@@ -32,23 +32,23 @@ describe('what is shared out', () => {
     })
   })
 
-  test('leaves nothing while somebody could use it: who is to get more takes it from another one', () => {
-    check((capacity, all) => {
+  test('leaves nothing while somebody could use it: who is to get more takes it from another one', async () => {
+    await check((capacity, all) => {
       const asked = sumOf(all.map(({ most }) => most))
       expect(sumOf(allocateRates(capacity, all).values())).toBeGreaterThanOrEqual(Math.min(capacity, asked) * (1 - 1e-9))
     })
   })
 
-  test('gives nobody less where there is more', () => {
-    check((capacity, all) => {
+  test('gives nobody less where there is more', async () => {
+    await check((capacity, all) => {
       const less = allocateRates(capacity, all)
       const more = allocateRates(capacity * 1.5, all)
       for (const [name, one] of less) expect(more.get(name)).toBeGreaterThanOrEqual(one - 1e-9 * capacity)
     })
   })
 
-  test('keeps floors in order of urgency, then deadlines, the earliest first', () => {
-    check((capacity, all) => {
+  test('keeps floors in order of urgency, then deadlines, the earliest first', async () => {
+    await check((capacity, all) => {
       const rates = allocateRates(capacity, all)
       const floors = all.map(({ floor, most }) => Math.min(floor, most))
       // The fair share of consensus comes before all floors.
@@ -64,8 +64,8 @@ describe('what is shared out', () => {
     })
   })
 
-  test('never starves consensus', () => {
-    check((capacity, all) => {
+  test('never starves consensus', async () => {
+    await check((capacity, all) => {
       const consensus = all.find((one) => one.class === 'consensus')
       if (!consensus) return
       const fair = (capacity * consensus.weight) / sumOf(all.map(({ weight }) => weight))

@@ -1,5 +1,5 @@
 import type { LinkSample } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createForecaster, type Forecaster } from './forecaster.js'
 
@@ -71,10 +71,10 @@ test('a path that becomes another one is forecast anew, and says when', () => {
   expect(Math.abs(rttMs.p50 / 200 - 1)).toBeLessThan(0.05)
 })
 
-test('never throws, and gives numbers, whatever is measured', () => {
+test('never throws, and gives numbers, whatever is measured', async () => {
   const figure = fc.oneof(fc.double(), fc.constantFrom(0, -1, Number.NaN, Number.POSITIVE_INFINITY, 1e300))
   const sample = fc.record({ timeMs: figure, deliveredBytesPerSecond: figure, rttMs: figure, lossRatio: figure, cwndBytes: figure })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(sample, { maxLength: 40 }), fc.double({ min: 0, max: 1e12, noNaN: true }), (samples, horizonMs) => {
       const forecaster = createForecaster()
       for (const [second, other] of samples.entries()) forecaster.observe(sampleOf(second, 0, other))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { emptyDistribution } from './forecast-distribution.js'
 import { HorizonForecast } from './horizon.js'
@@ -46,9 +46,9 @@ test('the band holds four of five, however narrow it was at first', () => {
   expect(held / 3000).toBeLessThan(0.83)
 })
 
-test('quantiles are in order and numbers, whatever comes', () => {
+test('quantiles are in order and numbers, whatever comes', async () => {
   const figure = fc.double({ min: 0, max: 1e12, noNaN: true })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(figure, figure, figure), { minLength: 1, maxLength: 80 }), (steps) => {
       const forecast = new HorizonForecast({ steps: 5, guesses: GUESSES, stretch: 0 })
       let total = 0

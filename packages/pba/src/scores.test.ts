@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { replayTrace } from './replay-trace.js'
 import { meanScores, meansAhead } from './scores.js'
@@ -19,9 +19,9 @@ test('scores of the last value are what the protocol says', () => {
   expect(replay?.forecasts['h1']).toHaveLength(25)
 })
 
-test('no forecast knows what comes after it', () => {
+test('no forecast knows what comes after it', async () => {
   const rates = fc.array(fc.double({ min: 0, max: 1e9, noNaN: true }), { minLength: 40, maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(rates, fc.double({ min: 0, max: 1e9, noNaN: true }), (all, other) => {
       const one = replayTrace(traceOf(all))?.forecasts['h5'] ?? []
       const changed = replayTrace(traceOf([...all.slice(0, 30), ...all.slice(30).map(() => other)]))?.forecasts['h5'] ?? []

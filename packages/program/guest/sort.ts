@@ -24,7 +24,7 @@ function timsort(items: unknown[], compare: Compare): List {
   let minRun = items.length
   let odd = 0
   for (; minRun >= MIN_MERGE; minRun >>= 1) odd |= minRun & 1
-  for (let end = 0; end < items.length; ) {
+  for (let end = 0; end < items.length;) {
     runs.push(makeRun(items, compare, end, Math.min(end + minRun + odd, items.length)))
     end += back(1)
     while (runs.length > 1) {
@@ -46,7 +46,7 @@ function makeRun(items: unknown[], compare: Compare, low: number, least: number)
   let end = low + 1
   if (end === length) return 1
   const isFalling = +compare(items[end], items[low]) < 0
-  for (end++; end < length && +compare(items[end], items[end - 1]) < 0 === isFalling; ) end++
+  for (end++; end < length && +compare(items[end], items[end - 1]) < 0 === isFalling;) end++
   if (isFalling) for (let one = low, other = end - 1; one < other; one++, other--) [items[one], items[other]] = [items[other], items[one]]
   for (; end < least; end++) {
     const item = items[end]
@@ -111,7 +111,7 @@ function merge(state: { items: unknown[]; compare: Compare; minGallop: number },
 
   function takeInLeaps(): boolean {
     state.minGallop++
-    for (let isWorthIt = true; isWorthIt; ) {
+    for (let isWorthIt = true; isWorthIt;) {
       state.minGallop = Math.max(1, state.minGallop - 1)
       const leftWins = winsOf(lefts, left, staysLeftOf(rights[right]))
       if (!takeLefts(leftWins) || !takeRights(1)) return false

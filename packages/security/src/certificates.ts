@@ -1,4 +1,4 @@
-import { createPublicKey, type KeyObject, randomBytes, type webcrypto } from 'node:crypto'
+import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto'
 import { checkString, codeOf, isWeakSignature } from '@dwcp/base'
 import type { ClusterId, NodeId } from '@dwcp/interface'
 import type * as X509 from '@peculiar/x509'
@@ -125,10 +125,10 @@ async function issue(
 
 const subjectOf = (nodeId: NodeId): X509.JsonName => [{ CN: [nodeId] }]
 
-const importPrivateKey = (key: KeyObject): Promise<webcrypto.CryptoKey> =>
+const importPrivateKey = (key: KeyObject): Promise<CryptoKey> =>
   crypto.subtle.importKey('pkcs8', key.export({ type: 'pkcs8', format: 'der' }), ED25519, false, ['sign'])
 
-const importPublicKey = (key: KeyObject): Promise<webcrypto.CryptoKey> =>
+const importPublicKey = (key: KeyObject): Promise<CryptoKey> =>
   crypto.subtle.importKey('spki', new Uint8Array(publicKeyDer(key)), ED25519, true, ['verify'])
 
 const toPem = (certificate: X509.X509Certificate): string => `${certificate.toString('pem')}\n`

@@ -32,7 +32,7 @@ export function foreignTrust(
   let state: TrustState = { cluster, authorities: splitPem(authority), members: [], revoked: [], invitations: [] }
   let authorities = state.authorities.map((pem) => readAuthority(pem, cluster))
   // Each round may add the authority that has signed further statements.
-  for (let known = 0; known < authorities.length; ) {
+  for (let known = 0; known < authorities.length;) {
     known = authorities.length
     for (const statement of statements) {
       try {

@@ -18,7 +18,7 @@ export async function bundled(source: string): Promise<string> {
     outDir: folder,
     outExtension: () => ({ js: '.mjs' }),
     noExternal: [/^@dwcp/],
-    target: 'node20',
+    target: 'node26',
     silent: true,
     esbuildOptions: (options) => {
       options.conditions = ['@dwcp/source', 'import', 'default']

@@ -1,4 +1,4 @@
-import { Deferred, messageOf, Notifier, unlessAborted } from '@dwcp/base'
+import { messageOf, Notifier, unlessAborted } from '@dwcp/base'
 import { isDwcpError, type LogPartition, type NodeId, type StateMachine } from '@dwcp/interface'
 import type { Entry, SnapshotMark } from '../raft/entry.js'
 import { DifferentGroups, DivergedStartState } from '../raft/follower-log.js'
@@ -20,10 +20,10 @@ import { TICK_MS, tickBy } from './ticks.js'
 export class EpochDriver {
   readonly id: NodeId
   readonly protocol: Protocol
-  readonly #ended = new Deferred<EpochEnd | undefined>()
+  readonly #ended = Promise.withResolvers<EpochEnd | undefined>()
   /** Resolves once the state machines have applied all entries of this epoch, or with undefined if they leave it before that. */
   readonly ended: Promise<EpochEnd | undefined> = this.#ended.promise
-  readonly #left = new Deferred<Error>()
+  readonly #left = Promise.withResolvers<Error>()
   /** Resolves with the reason once this member has stopped. After `ERR_ACP_SEALED` it must join this epoch again, with empty storage. */
   readonly left: Promise<Error> = this.#left.promise
   readonly #wasSealed: boolean

@@ -74,7 +74,7 @@ async function* entriesOf(kv: Present, selections: readonly Selection[], options
   const { revision } = await kv.status(options)
   const seen = new Set<string>()
   for (const selection of selections)
-    for (let rest: Selection | undefined = selection; rest !== undefined; ) {
+    for (let rest: Selection | undefined = selection; rest !== undefined;) {
       const { entries, isMore } = await kv.range(rest, { ...options, revision })
       for (const entry of entries) {
         if (entry.lease === 0 && !seen.has(entry.key)) yield entry

@@ -116,7 +116,7 @@ async function queue(kv: LockStore, prefix: string, signal: AbortSignal | undefi
   const given = signal === undefined ? {} : { signal }
   const first = await kv.range({ prefix }, { keysOnly: true, ...given })
   const entries = [...first.entries]
-  for (let { isMore } = first; isMore; ) {
+  for (let { isMore } = first; isMore;) {
     const from = `${entries.at(-1)?.key ?? prefix}\0`
     const page = await kv.range({ from, to: `${prefix}:` }, { keysOnly: true, revision: first.revision, ...given })
     entries.push(...page.entries)

@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { SortedKeys } from './sorted-keys.js'
 
-test('has the keys that a sorted set has, over many blocks', () => {
+test('has the keys that a sorted set has, over many blocks', async () => {
   const changes = fc.array(
     fc.record({ from: fc.nat(4000), count: fc.nat(1500), step: fc.integer({ min: 1, max: 3 }), isDeleted: fc.boolean() }),
     { maxLength: 12 },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(changes, fc.nat(4000), fc.nat(4000), (all, from, to) => {
       const keys = new SortedKeys()
       const expected = new Set<string>()

@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type ConfigurationChange, enterJoint, leaveJoint, simpleChange } from './changes.ts'
 import { type Configuration, configurationFrom, isJoint, NO_MEMBERS, stateOf } from './configuration.ts'
@@ -52,8 +52,8 @@ test('no majority of a configuration can decide against one of the next, from an
   expect(simple).toEqual({ made: 31 + 31 * 5 - 5, refused: 31 * 31 - (31 + 31 * 5 - 5) })
 })
 
-test('whatever is changed, in any order, gives a configuration that can be written and read, and leaves the one before as it was', () => {
-  fc.assert(
+test('whatever is changed, in any order, gives a configuration that can be written and read, and leaves the one before as it was', async () => {
+  await fc.assert(
     fc.property(anySteps, (steps) => {
       let now = voters('a', 'b', 'c')
       for (const [changes, leavesItself] of steps) {
@@ -68,8 +68,8 @@ test('whatever is changed, in any order, gives a configuration that can be writt
   )
 })
 
-test('changes made one by one and through a joint configuration lead to the same one', () => {
-  fc.assert(
+test('changes made one by one and through a joint configuration lead to the same one', async () => {
+  await fc.assert(
     fc.property(anyChanges, (changes) => {
       // One member always votes, so that no change leaves the group without voters.
       const start = voters('a', 'b', 'z')

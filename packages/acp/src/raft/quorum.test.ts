@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { committedIndex, countVotes, isVoter, type MemberId, type Voters, votersOf } from './quorum.ts'
 
@@ -10,8 +10,8 @@ const perMember = <T>(value: fc.Arbitrary<T>) => fc.dictionary(fc.constantFrom(.
 const halves = ({ incoming, outgoing }: Voters) => [incoming, outgoing].filter((half) => half.size > 0)
 const isMajority = (some: readonly MemberId[], half: ReadonlySet<MemberId>) => some.filter((id) => half.has(id)).length * 2 > half.size
 
-test('an index is committed when a majority of every configuration has it, and the next one is not', () => {
-  fc.assert(
+test('an index is committed when a majority of every configuration has it, and the next one is not', async () => {
+  await fc.assert(
     fc.property(anyVoters, perMember(fc.nat(12)), (voters, indexes) => {
       const isCommitted = (index: number) => {
         const having = votersOf(voters).filter((id) => (indexes.get(id) ?? 0) >= index)
@@ -25,8 +25,8 @@ test('an index is committed when a majority of every configuration has it, and t
   )
 })
 
-test('a vote is decided when nothing that those who are silent may answer can change it', () => {
-  fc.assert(
+test('a vote is decided when nothing that those who are silent may answer can change it', async () => {
+  await fc.assert(
     fc.property(anyVoters, perMember(fc.boolean()), (voters, answers) => {
       const isWonIf = (silentSay: boolean) => {
         const yes = votersOf(voters).filter((id) => answers.get(id) ?? silentSay)
@@ -39,8 +39,8 @@ test('a vote is decided when nothing that those who are silent may answer can ch
   )
 })
 
-test('it does not matter which of two configurations is the older, nor whether one is joint with itself', () => {
-  fc.assert(
+test('it does not matter which of two configurations is the older, nor whether one is joint with itself', async () => {
+  await fc.assert(
     fc.property(anyVoters, perMember(fc.nat(12)), perMember(fc.boolean()), ({ incoming, outgoing }, indexes, answers) => {
       const outcome = (voters: Voters) => [committedIndex(voters, (id) => indexes.get(id)), countVotes(voters, (id) => answers.get(id))]
       expect(outcome({ incoming: outgoing, outgoing: incoming })).toEqual(outcome({ incoming, outgoing }))

@@ -1,6 +1,6 @@
 import { isArrayBuffer } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { asError, BUSY_CODES, Deferred, isSystemError, RENAME_PAUSES_MS, system } from '@dwcp/base'
+import { asError, BUSY_CODES, isSystemError, RENAME_PAUSES_MS, system } from '@dwcp/base'
 import type { SyncWriter } from '@dwcp/native-rdma/file'
 
 /**
@@ -87,7 +87,7 @@ type Answer = { readonly result: number } | { readonly error: Error; readonly co
 /** Runs lists of steps one after the other on a worker thread. Commits run on a native thread if there is one, because that is faster. */
 export class DiskThread implements Disk {
   readonly #worker: Worker = new Worker(THREAD, { eval: true, name: 'dwcp wal', execArgv: [], workerData: system() })
-  readonly #waiting: Deferred<number>[] = []
+  readonly #waiting: PromiseWithResolvers<number>[] = []
   readonly #writer: SyncWriter | undefined
   #writing: Promise<unknown> | undefined
   #dead: Error | undefined
@@ -122,7 +122,7 @@ export class DiskThread implements Disk {
 
   #post(steps: readonly DiskStep[]): Promise<number> {
     if (this.#dead) return Promise.reject(this.#dead)
-    const answer = new Deferred<number>()
+    const answer = Promise.withResolvers<number>()
     const transferred = steps.flatMap((step) => (step[0] === 'write' && isArrayBuffer(step[2].buffer) ? [step[2].buffer] : []))
     this.#waiting.push(answer)
     this.#worker.postMessage(steps, transferred)

@@ -45,7 +45,7 @@ async function checkSegment(path: string, number: number, endBytes: number, pace
   const bytes = Buffer.allocUnsafe(pace === undefined ? SEGMENT_HEADER_BYTES : endBytes)
   const header = (await readInto(file, 0, bytes)) === bytes.length ? segmentHeaderOf(bytes) : undefined
   if (header?.number !== number) return undefined
-  for (let at = SEGMENT_HEADER_BYTES, stepBytes = 0; at < bytes.length; ) {
+  for (let at = SEGMENT_HEADER_BYTES, stepBytes = 0; at < bytes.length;) {
     const record = headerAt(bytes, at, header.seed)
     if (record === undefined || contentOf(bytes, record, header.seed) === undefined) return undefined
     stepBytes += Math.max(RECORD_BYTES, record.endBytes - at)

@@ -114,12 +114,7 @@ export interface Wal extends AsyncDisposable {
  * - `ERR_ACP_WAL_STOPPED`: a write or sync failed (`cause`), so it is unknown what is on the disk. End the process and start it again.
  */
 export type WalErrorCode =
-  | 'ERR_ACP_DAMAGED'
-  | 'ERR_ACP_WAL_CLOSED'
-  | 'ERR_ACP_WAL_FULL'
-  | 'ERR_ACP_WAL_GAP'
-  | 'ERR_ACP_WAL_LOCKED'
-  | 'ERR_ACP_WAL_STOPPED'
+  'ERR_ACP_DAMAGED' | 'ERR_ACP_WAL_CLOSED' | 'ERR_ACP_WAL_FULL' | 'ERR_ACP_WAL_GAP' | 'ERR_ACP_WAL_LOCKED' | 'ERR_ACP_WAL_STOPPED'
 
 export function walError(code: WalErrorCode, message: string, cause?: unknown): DwcpError<WalErrorCode> {
   return new DwcpError(code, message, { retryable: code === 'ERR_ACP_WAL_FULL', ...(cause === undefined ? {} : { cause }) })

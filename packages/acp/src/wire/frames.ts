@@ -23,7 +23,7 @@ export async function* framed(pieces: AsyncIterable<Uint8Array>): AsyncGenerator
 export async function* inPieces(source: AsyncIterable<Uint8Array>, piece: Uint8Array): AsyncGenerator<Uint8Array> {
   let filled = 0
   for await (const bytes of source) {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + piece.length - filled)
       piece.set(part, filled)
       filled += part.length
@@ -69,7 +69,7 @@ export class FrameReader implements AsyncDisposable {
     while (this.#piece.length === 0 && lengthBytes > 0) await this.#pull()
     if (this.#piece.length >= lengthBytes) return this.#cut(lengthBytes)
     const parts: Uint8Array[] = []
-    for (let left = lengthBytes; left > 0; ) {
+    for (let left = lengthBytes; left > 0;) {
       if (this.#piece.length === 0) await this.#pull()
       const part = this.#cut(Math.min(left, this.#piece.length))
       parts.push(part)

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { configurationFrom, NO_MEMBERS, stateOf } from '../raft/configuration.ts'
 import type { Entry } from '../raft/entry.ts'
@@ -50,9 +50,9 @@ test.each(Object.entries(messages))('"%s" that was cut anywhere, or has more, is
   expect(() => decodeMessage(Uint8Array.of(...bytes, 0), 'a', 'b')).toThrow(expect.objectContaining({ code: 'ERR_ACP_MALFORMED' }))
 })
 
-test('any bytes are one message, which has no other form, or are refused with a code', () => {
+test('any bytes are one message, which has no other form, or are refused with a code', async () => {
   const seeds = Object.values(messages).map((content) => encodeMessage(envelope, said(content)))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...seeds), fc.array(fc.tuple(fc.nat(200), fc.nat(255)), { maxLength: 4 }), (seed, changes) => {
       const bytes = Uint8Array.from(seed)
       for (const [at, value] of changes) if (at < bytes.byteLength) bytes[at] = value

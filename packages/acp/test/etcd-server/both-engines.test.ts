@@ -2,7 +2,7 @@
 // from the one before the test.
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Condition } from '../../src/kv/command.js'
 import { type Kv, type TransactionStep } from '../../src/kv/kv.js'
@@ -63,7 +63,7 @@ test.skipIf(!isInstalled)('random transactions have the same outcome over both',
   const steps = fc.array(step, { maxLength: 3 })
   const transactions = fc.array(fc.record({ if: fc.array(condition, { maxLength: 2 }), steps, else: steps }), { maxLength: 20 })
   await fc.assert(
-    fc.asyncProperty(transactions, async (all) => {
+    fc.property(transactions, async (all) => {
       await using ours = await ENGINES.log()()
       await using theirs = await ENGINES.etcd()()
       const one = await ours.put('a', '')
@@ -169,7 +169,7 @@ describe.each(engines)('over %s', (engine) => {
     const rounds = 60
     const reading = (async () => {
       // The watch is opened again after every third batch.
-      for (let next = first; next <= first + rounds; ) {
+      for (let next = first; next <= first + rounds;) {
         let batches = 0
         for await (const { revision, changes } of reader.watch({ prefix: 'a/' }, { from: next })) {
           got.push(...changes.map((change) => `${change.revision - first} ${change.key} ${text(change.value)} ${change.version}`))

@@ -41,7 +41,7 @@ test('pages go on behind the longest key', async () => {
   const longest = 'é'.repeat(512)
   for (const key of ['a', longest, `${longest.slice(0, -1)}ü`]) await kv.put(key, '')
   const keys: string[] = []
-  for (let from = ''; ; ) {
+  for (let from = ''; ;) {
     const { entries, isMore } = await kv.range({ from }, { limit: 1 })
     keys.push(...entries.map(({ key }) => key))
     if (!isMore) break

@@ -83,7 +83,7 @@ export class MemoryMember implements ReplicatedLog {
   }
 
   catchUp(): void {
-    for (; this.#applied < this.#group.entries.length; ) {
+    for (; this.#applied < this.#group.entries.length;) {
       const entry = this.#group.entries[this.#applied++]
       const machine = this.#machines.get(entry?.name ?? '')
       if (entry !== undefined && machine !== undefined) this.lastResult = machine.apply({ ...entry, index: this.#applied, epoch: 1 })

@@ -1,6 +1,6 @@
 // Compares the store under random commands with the simplest possible one, which copies everything for each revision.
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Command, Condition, Operation } from '../../src/kv/command.js'
 import { encodeCommand, encodeQuery } from '../../src/kv/command-codec.js'
@@ -198,7 +198,7 @@ test('does what a naive store does, also after it went through a snapshot; two m
     },
   )
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const naive = new NaiveStore()
       const undisturbed = new KvStore()
       let store = new KvStore()
@@ -250,7 +250,7 @@ test('hostile commands and queries are refused with a code, and change nothing',
     )
   }
   expect((await snapshotOf(store)).equals(before)).toBe(true)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
       // The store must answer or refuse, and never throw.
       expect(store.apply({ index: 1, epoch: 1, version: 1, timeMs: 1, command: noise }).length).toBeGreaterThan(0)

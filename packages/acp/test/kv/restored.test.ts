@@ -1,6 +1,6 @@
 // A store that was read from a snapshot keeps its keys packed, and a snapshot is found while it is read. Neither may show.
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KV_DEFAULTS } from '../../src/kv/access.js'
 import { KvWriter } from '../../src/kv/kv-codec.js'
@@ -44,8 +44,8 @@ function restored(frames: Iterable<Uint8Array>): KvState {
 const emptyState = (): KvState => stateWith(KV_DEFAULTS, Revisions.startingAt(0, 0), new Leases(), 0)
 const bytesOf = (frames: Iterable<Uint8Array>): Buffer => Buffer.concat([...frames])
 
-test('a restored store reads and writes like one that never stopped', () => {
-  fc.assert(
+test('a restored store reads and writes like one that never stopped', async () => {
+  await fc.assert(
     fc.property(changes, changes, anyKey, anyKey, (before, after, from, to) => {
       const original = emptyState()
       apply(original, before)
@@ -64,8 +64,8 @@ test('a restored store reads and writes like one that never stopped', () => {
   )
 })
 
-test('a snapshot or a backup has the state at its start, whatever is written and compacted before it is read', () => {
-  fc.assert(
+test('a snapshot or a backup has the state at its start, whatever is written and compacted before it is read', async () => {
+  await fc.assert(
     fc.property(changes, changes, changes, fc.boolean(), (first, second, meanwhile, isBackup) => {
       const original = emptyState()
       apply(original, first)

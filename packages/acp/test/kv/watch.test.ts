@@ -1,6 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { ManualClock, settled } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { WaitingWatchers } from '../../src/kv/waiting-watchers.js'
 import type { KvChange } from '../../src/kv/watch.js'
@@ -20,9 +20,9 @@ test('watches that are reopened at random, on members that lag, miss nothing and
       maxLength: 60,
     },
   )
-  const breaks = fc.infiniteStream(fc.nat(3))
+  const breaks = fc.iterator(fc.nat(3), { minLength: Infinity })
   await fc.assert(
-    fc.asyncProperty(writes, breaks, fc.boolean(), async (all, pauses, isEarly) => {
+    fc.property(writes, breaks, fc.boolean(), async (all, pauses, isEarly) => {
       const clock = new ManualClock()
       const group = new MemoryGroup(clock)
       const writer = await openKv(group.join(), { clock })

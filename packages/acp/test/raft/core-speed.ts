@@ -16,7 +16,7 @@ const applied = new Map(ids.map((id) => [id, 0]))
 
 /** Delivers messages until there are none left. */
 function settle(): void {
-  for (let isBusy = true; isBusy; ) {
+  for (let isBusy = true; isBusy;) {
     isBusy = false
     for (const [id, member] of members) {
       const { committed, messages, write } = member.ready()

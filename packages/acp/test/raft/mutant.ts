@@ -38,7 +38,7 @@ export async function simulateWith<Simulate = (seed: number) => unknown>(
       outDir,
       format: 'esm',
       outExtension: () => ({ js: '.mjs' }),
-      target: 'node20',
+      target: 'node26',
       noExternal: [/./],
       treeshake: false,
       tsconfig: join(PACKAGE, 'tsconfig.json'),

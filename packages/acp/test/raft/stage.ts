@@ -92,7 +92,7 @@ export class Stage {
   /** Collects a member's messages, and makes its writes unless its disk is stalled. */
   work(id: string): void {
     const actor = this.#of(id)
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       const { committed, messages, reads, write } = actor.raft.ready()
       this.messages.push(...messages)
       actor.applied.push(...committed)

@@ -1,4 +1,4 @@
-import { generateKeyPairSync, type KeyPairKeyObjectResult, sign, verify } from 'node:crypto'
+import { generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto'
 import { createMemoryNetwork, eventually } from '@dwcp/compliance'
 import type { Signer } from '@dwcp/interface'
 import { ManualClock } from '@dwcp/sim'
@@ -22,7 +22,7 @@ const CLAIM: Claim = {
 
 function setUp() {
   const network = createMemoryNetwork()
-  const keys = new Map<string, KeyPairKeyObjectResult>()
+  const keys = new Map<string, Record<'privateKey' | 'publicKey', KeyObject>>()
   const keyOf = (id: string) => {
     const pair = keys.get(id) ?? generateKeyPairSync('ed25519')
     keys.set(id, pair)

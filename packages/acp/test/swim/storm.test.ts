@@ -43,7 +43,7 @@ class CrowdedFleet {
 
   run(forMs: number): CrowdedFleet['tally'] {
     this.tally = { suspicions: 0, deaths: 0, busyMs: 0 }
-    for (const endMs = this.#nowMs + forMs; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + forMs; this.#nowMs < endMs;) {
       this.#nowMs += STEP_MS
       for (const fire of this.#due.get(this.#nowMs) ?? []) fire()
       this.#due.delete(this.#nowMs)

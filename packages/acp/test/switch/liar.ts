@@ -48,7 +48,7 @@ export class Liar {
 
   #changeBatch(to: string, bytes: Uint8Array): Uint8Array {
     const changed = new ByteWriter()
-    for (const from = wireReader(bytes); !from.isAtEnd; ) {
+    for (const from = wireReader(bytes); !from.isAtEnd;) {
       const address = from.text16()
       let message = from.take(from.u32())
       if (address.endsWith(' pbft')) {

@@ -75,7 +75,7 @@ export class Network {
       },
       sendObject: (to: string, channel: string, object: Stream) => this.#sendObject(self, to, channel, object, isAttached),
       async *peers({ signal }: { readonly signal: AbortSignal }) {
-        for (let at = 0; !signal.aborted; ) {
+        for (let at = 0; !signal.aborted;) {
           if (at < port.events.length) yield port.events[at++]
           else await port.changed.wait()
         }

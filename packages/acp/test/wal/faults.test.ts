@@ -175,7 +175,7 @@ test('a process that is killed at any time has written all that it said it had',
     outDir: folder,
     outExtension: () => ({ js: '.mjs' }),
     noExternal: [/./],
-    target: 'node20',
+    target: 'node26',
     silent: true,
     esbuildOptions: (options) => {
       options.conditions = ['@dwcp/source', 'import', 'default']

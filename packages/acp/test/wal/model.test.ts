@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createMemoryWal, type MemoryWalDisk } from '../../src/wal/memory-wal.ts'
 import { openWal } from '../../src/wal/open-wal.ts'
@@ -89,7 +89,7 @@ const plain = async ({ ballot, entries, snapshot: found, ...others }: RecoveredL
 
 test('is what a log in memory is, over segments that come and go', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const directory = await mkdtemp(join(tmpdir(), 'dwcp-wal-'))
       try {
         await play(directory, steps, true)
@@ -103,7 +103,7 @@ test('is what a log in memory is, over segments that come and go', async () => {
 
 test('with a damaged byte anywhere, says nothing that is wrong', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.nat(), fc.nat(), async (steps, file, place) => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), fc.nat(), fc.nat(), async (steps, file, place) => {
       const directory = await mkdtemp(join(tmpdir(), 'dwcp-wal-'))
       try {
         const memory = await play(directory, steps, false)

@@ -1,7 +1,7 @@
 // A TLS handshake takes milliseconds of the event loop. If hundreds began in one turn, the process would answer no probe for seconds, and
 // all of them would time out and be repeated. The transports of a process share its loop, so they share this queue.
 import { setImmediate } from 'node:timers'
-import { Deferred, disposable, onAbort } from '@dwcp/base'
+import { disposable, onAbort } from '@dwcp/base'
 
 /** A turn may begin one more handshake for each such span that the last one took, so that other work does not starve them. */
 const TURN_MS_PER_HANDSHAKE = 50
@@ -25,7 +25,7 @@ export function inHandshakeTurn(begin: () => void): Disposable {
 
 /** Resolves when a handshake may begin, or when `signal` aborts. */
 export async function handshakeTurn(signal: AbortSignal): Promise<void> {
-  const due = new Deferred()
+  const due = Promise.withResolvers<void>()
   using _turn = inHandshakeTurn(due.resolve)
   using _abort = onAbort(signal, due.resolve)
   await due.promise

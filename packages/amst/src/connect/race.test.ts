@@ -1,5 +1,5 @@
 import { Socket } from 'node:net'
-import { Deferred, unlessAborted } from '@dwcp/base'
+import { unlessAborted } from '@dwcp/base'
 import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { amstError } from '../errors.ts'
@@ -24,7 +24,7 @@ async function run(...plans: [Plan, Plan, Plan]): Promise<{ outcome: unknown; lo
       isRelayed: index > 0,
       async connect(signal) {
         log.push(`${clock.monotonicMs()} connect ${this.name}`)
-        const answered = new Deferred()
+        const answered = Promise.withResolvers<void>()
         if (afterMs !== undefined) clock.after(afterMs, answered.resolve)
         // A route that answers ignores the signal, like a connection that is made just when the race ends.
         await (afterMs === undefined ? unlessAborted(signal, answered.promise) : answered.promise)

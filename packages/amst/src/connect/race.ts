@@ -1,7 +1,7 @@
 // The staggered start of connections follows RFC 8305 ("Happy Eyeballs").
 
 import { setMaxListeners } from 'node:events'
-import { asError, codeOf, Deferred, LinkedAbort, patientClock, sleepUntilAborted, unlessLate } from '@dwcp/base'
+import { asError, codeOf, LinkedAbort, patientClock, sleepUntilAborted, unlessLate } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { BROKEN_OFF } from './open-session.js'
@@ -90,7 +90,7 @@ async function connectFirst(
   const running: Promise<void>[] = []
   for (const route of routes) {
     if (over.signal.aborted) break
-    const turn = new Deferred()
+    const turn = Promise.withResolvers<void>()
     running.push(run(route, turn.resolve).then(turn.resolve))
     if (route !== routes.at(-1)) await unlessLate(clock, HEAD_START_MS[route.isRelayed ? 'relayed' : 'direct'], turn.promise)
   }

@@ -3,7 +3,7 @@ import { createHmac, randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { ByteReader, ByteWriter, Deferred, unlessAborted } from '@dwcp/base'
+import { ByteReader, ByteWriter, unlessAborted } from '@dwcp/base'
 import type { Address, Clock, Lanes } from '@dwcp/interface'
 import { setCongestionControl, type TcpInfo, takeDescriptor, tcpInfo } from '@dwcp/native-rdma/socket'
 import { streamSecrets } from '@dwcp/native-rdma/stream'
@@ -100,7 +100,7 @@ export class SessionLanes implements LaneOpener {
   }
 
   async #await(ticket: Buffer, count: number): Promise<Lanes> {
-    const joins = Array.from({ length: count }, () => new Deferred<Socket>())
+    const joins = Array.from({ length: count }, () => Promise.withResolvers<Socket>())
     const missing = new Set(joins.keys())
     this.#awaited.set(ticket.toString('hex'), (index, socket) => {
       if (!missing.delete(index)) throw amstError('ERR_AMST_REFUSED', 'no such lane')

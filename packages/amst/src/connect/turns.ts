@@ -1,4 +1,4 @@
-import { Deferred, disposable, onAbort } from '@dwcp/base'
+import { disposable, onAbort } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 
 /** How many may run at once. A turn ends after `turnMs` at the latest, so that frozen peers do not hold up the dials to others. */
@@ -11,7 +11,7 @@ export interface TurnLimits {
 export class Turns {
   readonly #clock: Clock
   readonly #limits: TurnLimits
-  readonly #waiting = new Set<Deferred>()
+  readonly #waiting = new Set<PromiseWithResolvers<void>>()
   #running = 0
 
   constructor(clock: Clock, limits: TurnLimits) {
@@ -23,7 +23,7 @@ export class Turns {
   async take(signal: AbortSignal): Promise<Disposable> {
     if (this.#running < this.#limits.atOnce) this.#running += 1
     else {
-      const waiter = new Deferred()
+      const waiter = Promise.withResolvers<void>()
       this.#waiting.add(waiter)
       using _abort = onAbort(signal, () => this.#waiting.delete(waiter) && waiter.reject(signal.reason))
       await waiter.promise

@@ -1,4 +1,3 @@
-import { Deferred } from '@dwcp/base'
 import type { ObjectProgress, ObjectReceipt, TrafficClass } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { EndFrame, HaveRange, WindowUpdate } from '../protocol/frame-bodies.js'
@@ -21,7 +20,7 @@ export abstract class Outgoing {
   /** Known once the whole source has been read. */
   protected endFrame: EndFrame | undefined
   protected isOver = false
-  readonly #receipt = new Deferred<ObjectReceipt>()
+  readonly #receipt = Promise.withResolvers<ObjectReceipt>()
   /** Rejects with the source's error, or with the reason given to {@link Outgoing.fail}. */
   readonly receipt: Promise<ObjectReceipt> = this.#receipt.promise
 

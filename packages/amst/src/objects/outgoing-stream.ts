@@ -42,7 +42,7 @@ export class OutgoingStream extends Outgoing {
     try {
       for (let step = await this.#source.next(); !step.done && !this.isOver; step = await this.#source.next()) {
         if (!isUint8Array(step.value)) throw new TypeError('a source must give Uint8Array: use a Readable without an encoding')
-        for (let offset = 0; offset < step.value.byteLength; ) {
+        for (let offset = 0; offset < step.value.byteLength;) {
           const body = step.value.subarray(offset, offset + Math.min(chunkBytes, sender.streamQueueBytes))
           offset += body.byteLength
           whole.update(body)

@@ -19,7 +19,7 @@ export function keyExchangeOptions(postQuantum: 'require' | undefined): { readon
   checkOneOf('postQuantum', postQuantum, ['require'])
   if ((hasGroup ??= tryGroup())) return { ecdhCurve: POST_QUANTUM_GROUP }
   const { node, openssl } = process.versions
-  const text = `Node ${node} with OpenSSL ${openssl} lacks the post-quantum key exchange ${POST_QUANTUM_GROUP}: use a Node with OpenSSL 3.5, such as the latest 22 or 24`
+  const text = `Node ${node} with OpenSSL ${openssl} lacks the post-quantum key exchange ${POST_QUANTUM_GROUP}: use a build of Node with its own OpenSSL`
   throw amstError('ERR_AMST_TLS', text)
 }
 
@@ -29,13 +29,11 @@ function tryGroup(): boolean {
     createSecureContext({ ecdhCurve: POST_QUANTUM_GROUP })
     return true
   } catch {
-    // The error stays in OpenSSL's queue, and Node 20 would refuse the next private key that it reads. Making a context clears the queue.
-    createSecureContext()
     return false
   }
 }
 
-/** Names the group of a connection's key exchange. Node tells it only to the caller, and the post-quantum one only from version 24 on. */
+/** Names the group of a connection's key exchange. Node tells it only to the caller. */
 export function keyExchangeOf(socket: Socket, postQuantum: 'require' | undefined): string | undefined {
   if (!(socket instanceof TLSSocket)) return undefined
   if (postQuantum) return POST_QUANTUM_GROUP

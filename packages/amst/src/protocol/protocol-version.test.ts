@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { agreeVersion, WIRE_VERSIONS, type WireVersions } from './protocol-version.ts'
 
@@ -6,8 +6,8 @@ const ranges = fc
   .tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 9 }))
   .map(([a, b]): WireVersions => [Math.min(a, b), Math.max(a, b)])
 
-test('two ends agree on the highest version that both speak, whichever of them is asked', () => {
-  fc.assert(
+test('two ends agree on the highest version that both speak, whichever of them is asked', async () => {
+  await fc.assert(
     fc.property(ranges, ranges, (ours, theirs) => {
       const shared = [1, 2, 3, 4, 5, 6, 7, 8, 9].filter((one) => [ours, theirs].every(([least, most]) => least <= one && one <= most))
       if (shared.length === 0) {

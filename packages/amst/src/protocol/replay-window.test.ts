@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { REPLAY_WINDOW, ReplayWindow } from './replay-window.ts'
 
@@ -27,8 +27,8 @@ test('each number is accepted once, in any order within the window, and none fro
   expect(window.take(10_000 - 1023)).toBe(true)
 })
 
-test('random numbers are accepted unless they are repeated or too old', () => {
-  fc.assert(
+test('random numbers are accepted unless they are repeated or too old', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(2 * REPLAY_WINDOW), fc.nat(2 ** 50)), { maxLength: 2000 }), (numbers) => {
       const window = new ReplayWindow()
       const taken = new Set<number>()

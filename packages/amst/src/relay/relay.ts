@@ -1,7 +1,7 @@
 // The messages are described in docs/wire/relay.md.
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { Deferred, disposable, messageOf } from '@dwcp/base'
+import { disposable, messageOf } from '@dwcp/base'
 import type { Clock, NodeId } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { mergeLimits } from '../limits.js'
@@ -126,7 +126,7 @@ export class Relay {
     const target = this.#targetFor(caller, name)
     using _waiting = this.#quotas.waiting.take(caller.peer.nodeId)
     const counted = this.#quotas.pairs.take(caller.peer.nodeId)
-    const joined = new Deferred()
+    const joined = Promise.withResolvers<void>()
     const token = randomBytes(TICKET_BYTES)
     const fail = (why: string): void => {
       if (this.#waiting.delete(hex(token))) joined.reject(amstError('ERR_AMST_RELAY', `that node did not call back: ${why}`))

@@ -1,5 +1,5 @@
 import { type ClassOptions, type ClassShares, DEFAULT_CLASSES, resolveClasses, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ClassScheduler } from './class-scheduler.ts'
 import { BURST_MS, TokenBucket } from './token-bucket.ts'
@@ -20,7 +20,7 @@ function run(
 ): ReadonlyMap<TrafficClass, number> {
   const scheduler = new ClassScheduler(shares, 0)
   const sent = new Map<TrafficClass, number>(TRAFFIC_CLASSES.map((name) => [name, 0]))
-  for (let nowMs = 0; nowMs < forMs; ) {
+  for (let nowMs = 0; nowMs < forMs;) {
     const isWaiting = (name: TrafficClass): boolean => waiting(name, nowMs)
     const name = scheduler.next(nowMs, isWaiting)
     if (name === undefined) {
@@ -36,9 +36,9 @@ function run(
   return sent
 }
 
-test('classes that always have data share by weight, to within a chunk of each, so none starves', () => {
+test('classes that always have data share by weight, to within a chunk of each, so none starves', async () => {
   const several = fc.uniqueArray(className, { minLength: 2 })
-  fc.assert(
+  await fc.assert(
     fc.property(weights, several, fc.array(chunkBytes, { minLength: 1, maxLength: 50 }), (given, names, sizes) => {
       const shares = resolveClasses(given)
       let turn = 0
@@ -70,10 +70,10 @@ test('a class that begins late gets its share but no credit for earlier time, an
   expect(sent.get('bulk')).toBeCloseTo(120e6, -6)
 })
 
-test('floors are kept whatever the weights are, and caps are never exceeded beyond a burst and a chunk', () => {
+test('floors are kept whatever the weights are, and caps are never exceeded beyond a burst and a chunk', async () => {
   const bound = fc.record({ floor: fc.integer({ min: 0, max: 1_500_000 }), cap: fc.integer({ min: 1_500_000, max: 20_000_000 }) })
   const five = fc.array(bound, { minLength: 5, maxLength: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(weights, five, fc.array(chunkBytes, { minLength: 1 }), (given, bounds, sizes) => {
       const classes: ClassOptions = Object.fromEntries(
         TRAFFIC_CLASSES.map((name, at) => [
@@ -131,9 +131,9 @@ test('an advisor’s floors are served first, until they are removed', () => {
   expect(served(100).filter((name) => name === 'sync').length).toBeGreaterThan(10)
 })
 
-test('over any time a bucket gives at most its rate, one burst and one piece', () => {
+test('over any time a bucket gives at most its rate, one burst and one piece', async () => {
   const step = fc.record({ afterMs: fc.double({ min: 0, max: 500, noNaN: true }), bytes: chunkBytes })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1e9 }), fc.array(step, { minLength: 1, maxLength: 200 }), (rate, steps) => {
       const bucket = new TokenBucket(rate, 0)
       let nowMs = 0

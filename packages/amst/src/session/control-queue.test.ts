@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { EMPTY, FRAME } from '../protocol/frame.ts'
 import { ControlQueue } from './control-queue.ts'
 
 describe('the control queue', () => {
-  test('delivers each frame once and in order, even if streams are lost', () => {
-    fc.assert(
+  test('delivers each frame once and in order, even if streams are lost', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom('push', 'write', 'deliver', 'die', 'ack'), { maxLength: 200 }), (steps) => {
         const sender = new ControlQueue(1_000_000)
         const receiver = new ControlQueue(1_000_000)

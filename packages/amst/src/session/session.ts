@@ -1,4 +1,4 @@
-import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Deferred, Notifier, registerOnce } from '@dwcp/base'
+import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Notifier, registerOnce } from '@dwcp/base'
 import { type Address, checkRate, type ObjectReceipt, type Principal } from '@dwcp/interface'
 import { checkMessage, checkOptions } from '../check-options.js'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
@@ -27,7 +27,7 @@ export class TcpSession implements Session {
   readonly peer: Principal
   readonly remote: Address
   readonly origin: SessionOrigin
-  readonly #closed = new Deferred<Error | undefined>()
+  readonly #closed = Promise.withResolvers<Error | undefined>()
   readonly closed: Promise<Error | undefined> = this.#closed.promise
   readonly streams: SessionStreams
   readonly sender: SendLoop
@@ -233,7 +233,7 @@ export class TcpSession implements Session {
     if (this.#state === 'over') return
     this.#state = 'closing'
     const { clock, limits } = this.#environment
-    const idle = new Deferred()
+    const idle = Promise.withResolvers<void>()
     this.#checkIdle = () => {
       if (this.isOver || (this.#outgoing.open === 0 && this.#requests.pending === 0)) idle.resolve()
     }

@@ -1,5 +1,5 @@
 import { loadHash } from '@dwcp/native-rdma/hash'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BLOCKS_AHEAD } from '../protocol/frame-bodies.ts'
 import { ReceivedBlocks } from './received-blocks.ts'
@@ -7,9 +7,9 @@ import { ReceivedBlocks } from './received-blocks.ts'
 const hash = await loadHash()
 const digestOf = (block: number): Uint8Array => hash.xxh3_128(Uint8Array.of(block, block >> 8))
 
-test('an object is complete when every block is here, in any order, and its digest covers the blocks’ digests', () => {
-  fc.assert(
-    fc.property(fc.integer({ min: 0, max: 300 }), fc.infiniteStream(fc.nat()), (count, draws) => {
+test('an object is complete when every block is here, in any order, and its digest covers the blocks’ digests', async () => {
+  await fc.assert(
+    fc.property(fc.integer({ min: 0, max: 300 }), fc.iterator(fc.nat(), { minLength: Infinity }), (count, draws) => {
       const map = new ReceivedBlocks(count)
       const left = Array.from({ length: count }, (_, block) => block)
       for (const draw of draws) {

@@ -87,7 +87,7 @@ export class ReceivedBlocks {
   /** Returns the claimed blocks in at most `most` ranges, and drops the claims that do not fit. */
   claims(hash: Hash, most: number): readonly HaveRange[] {
     const ranges: HaveRange[] = []
-    for (let block = 0; block < this.#states.length; ) {
+    for (let block = 0; block < this.#states.length;) {
       let end = block
       while (end - block < RANGE_BLOCKS && this.isClaimed(end)) end += 1
       if (end === block) end += 1

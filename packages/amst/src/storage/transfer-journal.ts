@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Deferred, disposeOnError } from '@dwcp/base'
+import { disposeOnError } from '@dwcp/base'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
@@ -56,7 +56,7 @@ export async function openTransferJournal(directory: string, options: TransferJo
 
 interface Held {
   readonly stop: (reason: Error) => void
-  readonly left: Deferred
+  readonly left: PromiseWithResolvers<void>
 }
 
 class DirectoryJournal implements TransferJournal {
@@ -85,7 +85,7 @@ class DirectoryJournal implements TransferJournal {
       former.stop(startedAgain())
       await former.left.promise
     }
-    this.#held.set(file, { stop, left: new Deferred() })
+    this.#held.set(file, { stop, left: Promise.withResolvers<void>() })
     try {
       this.#entered += 1
       if (this.#entered % this.#entries === 0) await this.forget()

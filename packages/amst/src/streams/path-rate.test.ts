@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PathRate, type PathSample } from './path-rate.ts'
 
@@ -42,7 +42,7 @@ class Path {
   /** Lets time pass. @returns the sum of the rate limits each time that they were set. */
   run(forMs: number): readonly number[] {
     const told: number[] = []
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       const spanMs = this.rate.tickMs
       this.nowMs += spanMs
       const sent = this.#streams.map(({ mayBytesPerSecond }) => (Math.min(mayBytesPerSecond, 10e6) * this.offered * spanMs) / 1000)
@@ -182,7 +182,7 @@ test('streams with nothing to send leave their share to the others', () => {
   expect(path.told(3)).toBeLessThan(before * 1.6)
 })
 
-test('no measurement leads to a share that is too small or not a number', () => {
+test('no measurement leads to a share that is too small or not a number', async () => {
   const almostStill = [0, 7].map((rttMs) => ({ spanMs: 5, samples: [{ serial: 1, deliveredBytes: rttMs, rttMs, notSentBytes: 0 }] }))
   const sample = fc.record({
     serial: fc.integer({ min: 1, max: 5 }),
@@ -190,7 +190,7 @@ test('no measurement leads to a share that is too small or not a number', () => 
     rttMs: fc.double({ min: 0, max: 1e5, noNaN: true }),
     notSentBytes: fc.nat(),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.record({ spanMs: fc.double({ min: 0, max: 500, noNaN: true }), samples: fc.array(sample) })), (steps) => {
       const rate = new PathRate()
       let nowMs = 0

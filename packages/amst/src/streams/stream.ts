@@ -1,4 +1,4 @@
-import { asError, Deferred, messageOf } from '@dwcp/base'
+import { asError, messageOf } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { getCongestionControl, type TcpInfo, tcpInfo } from '@dwcp/native-rdma/socket'
 import type { FrameStream, ReceivedStreamFrame } from '@dwcp/native-rdma/stream'
@@ -64,13 +64,13 @@ export class Stream {
   /** Undefined until the frame stream has taken the carrier over. */
   #frames: FrameStream | undefined
   readonly #liveness: Liveness
-  readonly #opened = new Deferred<boolean>()
+  readonly #opened = Promise.withResolvers<boolean>()
   /** Resolves to true when the carrier takes frames, or to false if the stream dies before. */
   readonly opened: Promise<boolean> = this.#opened.promise
-  readonly #ended = new Deferred<Error>()
+  readonly #ended = Promise.withResolvers<Error>()
   /** Resolves to the reason when the stream dies. */
   readonly ended: Promise<Error> = this.#ended.promise
-  readonly #settled = new Deferred<boolean>()
+  readonly #settled = Promise.withResolvers<boolean>()
   /** Resolves to true when the first frame arrives, or to false if the stream dies before. */
   readonly settled: Promise<boolean> = this.#settled.promise
   #isProven: boolean

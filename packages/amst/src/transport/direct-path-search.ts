@@ -1,4 +1,4 @@
-import { Backoff, Deferred, LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { Backoff, LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 import type { TcpSession } from '../session/session.js'
 import { type IdleRelease, QUIET_MS } from './idle-release.js'
@@ -20,7 +20,7 @@ const PAUSE_MAX_MS = 600_000
 /** Replaces one relayed session with a direct one. It is given up only when it is quiet and the peer has answered at its own address. */
 export class DirectPathSearch {
   /** Set while the relayed session makes way. No other dial may begin before it is resolved. */
-  moving: Deferred | undefined
+  moving: PromiseWithResolvers<void> | undefined
   readonly #environment: DirectPathEnvironment
   readonly #backoffs: Readonly<Record<keyof typeof FIRST_PAUSE_MS, Backoff>>
 
@@ -44,11 +44,11 @@ export class DirectPathSearch {
       this.hurry()
     })
     const makeWay = async (): Promise<void> => {
-      this.moving ??= new Deferred()
+      this.moving ??= Promise.withResolvers<void>()
       await unlessAborted(abort.signal, idle.makeWay())
     }
     const isNeeded = (): boolean => !session.isOver && !abort.signal.aborted
-    for (let hasTried = session.origin.isCaller; isNeeded(); ) {
+    for (let hasTried = session.origin.isCaller; isNeeded();) {
       await this.#backoffs[hasTried ? 'tried' : 'untried'].pause()
       while (isNeeded() && !idle.isQuiet) await sleepUntilAborted(clock, QUIET_MS, abort.signal)
       const isWasted = isNeeded() && (await dial(makeWay, abort.signal))

@@ -1,4 +1,3 @@
-import { Deferred } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 import type { TcpSession } from '../session/session.js'
 
@@ -39,7 +38,7 @@ export class IdleRelease {
   /** When this end has last sent anything on a relayed session. What has waited for the session is sent when it opens. */
   #usedMs: number
   /** Set while this end asks to move. It is resolved if the session stays. */
-  #staying: Deferred | undefined
+  #staying: PromiseWithResolvers<void> | undefined
 
   constructor(environment: IdleReleaseEnvironment) {
     this.#environment = environment
@@ -60,7 +59,7 @@ export class IdleRelease {
 
   /** Closes the session if it is quiet at both ends, although they still need one. Resolves when it is over, or is known to stay. */
   makeWay(): Promise<unknown> {
-    this.#staying = new Deferred()
+    this.#staying = Promise.withResolvers<void>()
     this.#send(ASK_TO_MOVE)
     return Promise.race([this.#staying.promise, this.#environment.session.closed])
   }

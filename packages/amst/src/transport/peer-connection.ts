@@ -1,4 +1,4 @@
-import { Backoff, Deferred, LinkedAbort, messageOf, patientClock, SharedAbort, unlessAborted } from '@dwcp/base'
+import { Backoff, LinkedAbort, messageOf, patientClock, SharedAbort, unlessAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
 import { ALL_CODES, type AmstError, amstError } from '../errors.js'
@@ -73,9 +73,9 @@ export class PeerConnection {
   /** Whether this end's hello is on its way. The peer applies the same rule as {@link PeerConnection.admit} to it. */
   #isHelloSent = false
   #wantedUntilMs = 0
-  #waiting: Deferred<TcpSession>[] = []
+  #waiting: PromiseWithResolvers<TcpSession>[] = []
   /** Those of the waiting that give up when a dial fails. */
-  readonly #impatient = new Set<Deferred<TcpSession>>()
+  readonly #impatient = new Set<PromiseWithResolvers<TcpSession>>()
   readonly #pending: Message[] = []
   #pendingBytes = 0
 
@@ -122,19 +122,19 @@ export class PeerConnection {
     using limit = new LinkedAbort(signal).abortAfter(this.#environment.clock, timeoutMs, () =>
       this.#unreachable(`no session within ${timeoutMs} ms`),
     )
-    return await this.#await(new Deferred(), limit.signal, this.#environment.redialMs)
+    return await this.#await(Promise.withResolvers(), limit.signal, this.#environment.redialMs)
   }
 
   /** As `open`, but it makes one dial at most, and rejects as soon as that has failed. */
   async reach(signal: AbortSignal): Promise<TcpSession> {
     const session = this.#use()
     if (session) return session
-    const waiter = new Deferred<TcpSession>()
+    const waiter = Promise.withResolvers<TcpSession>()
     this.#impatient.add(waiter)
     return await this.#await(waiter, signal, PAUSES.cheap.maxMs).finally(() => this.#impatient.delete(waiter))
   }
 
-  async #await(waiter: Deferred<TcpSession>, signal: AbortSignal, wantedMs: number): Promise<TcpSession> {
+  async #await(waiter: PromiseWithResolvers<TcpSession>, signal: AbortSignal, wantedMs: number): Promise<TcpSession> {
     if (!this.#requestSession(wantedMs)) throw this.#unreachable('it has no address in the directory and has not connected')
     this.#waiting.push(waiter)
     try {
@@ -322,7 +322,7 @@ export class PeerConnection {
 
   async #dialUntilDone(): Promise<void> {
     try {
-      for (let isWanted = true; isWanted && !this.#current && !this.#over.signal.aborted; ) {
+      for (let isWanted = true; isWanted && !this.#current && !this.#over.signal.aborted;) {
         if (this.#search?.moving) await this.#search.moving.promise
         else {
           await this.#dialOnce()

@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises'
-import { Deferred, disposable } from '@dwcp/base'
+import { disposable } from '@dwcp/base'
 import type { Session } from '../session/session-types.js'
 
 /** The transfer that stores a file at the moment. */
 interface Lock {
   readonly session: Session
   readonly stop: () => void
-  readonly over: Deferred
+  readonly over: PromiseWithResolvers<void>
 }
 
 /** How often to check that the transfer that others wait for still has a connection. */
@@ -40,7 +40,7 @@ export class FileLocks {
     const left = (this.#waiting.get(file) ?? 1) - 1
     if (left > 0) this.#waiting.set(file, left)
     else this.#waiting.delete(file)
-    const over = new Deferred()
+    const over = Promise.withResolvers<void>()
     this.#locks.set(file, { session, stop, over })
     return disposable(() => {
       this.#locks.delete(file)

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { codeOf, Deferred } from '@dwcp/base'
+import { codeOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
@@ -184,7 +184,7 @@ export class IncomingFiles {
     if (key !== undefined && key !== keyFor(offer, level, entry))
       throw amstError('ERR_AMST_PROTOCOL', 'a file of a tree has the resume key of another file')
     const staged = key === undefined ? staging.once() : stagedName(session.peer.nodeId, key)
-    const coming = new Deferred()
+    const coming = Promise.withResolvers<void>()
     this.#coming.set(number, coming.promise)
     using _lock = await staging.locks.acquire(staged, session, () => transfer.reject(startedAgain()))
     try {

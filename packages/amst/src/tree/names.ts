@@ -69,7 +69,7 @@ export function namesOf(path: Buffer): readonly Buffer[] {
   if (path.byteLength === 0) return []
   if (path[0] === SLASH) throw amstError('ERR_AMST_PATH', `"${shown(path)}" is absolute: give a path relative to the served directory`)
   const names: Buffer[] = []
-  for (let start = 0; start <= path.byteLength; ) {
+  for (let start = 0; start <= path.byteLength;) {
     const found = path.indexOf(SLASH, start)
     const end = found < 0 ? path.byteLength : found
     const name = path.subarray(start, end)

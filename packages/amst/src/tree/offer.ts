@@ -55,7 +55,7 @@ export function decodeQuestion(payload: Uint8Array): TreeQuestion {
   const flags = flagsOf(payload)
   const bytes = Buffer.from(payload)
   const paths: Buffer[] = []
-  for (let offset = HEAD_BYTES; offset < bytes.byteLength; ) {
+  for (let offset = HEAD_BYTES; offset < bytes.byteLength;) {
     const start = offset + 2
     const end = start <= bytes.byteLength ? start + bytes.readUInt16BE(offset) : Number.POSITIVE_INFINITY
     if (end > bytes.byteLength) throw amstError('ERR_AMST_PROTOCOL', 'a request for a tree is cut short within a path')

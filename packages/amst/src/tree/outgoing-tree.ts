@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { AsyncQueue, codeOf, Deferred, LinkedAbort, Notifier, onAbort } from '@dwcp/base'
+import { AsyncQueue, codeOf, LinkedAbort, Notifier, onAbort } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import type { Session } from '../session/session-types.js'
 import type { IncomingTransfer } from '../storage/incoming-transfer.js'
@@ -45,7 +45,7 @@ export class OutgoingTree {
   /** How many entries the receiver has checked. */
   #looked = 0
   readonly #changes = new Notifier()
-  readonly #answers = new Deferred<IncomingTransfer>()
+  readonly #answers = Promise.withResolvers<IncomingTransfer>()
 
   constructor(sending: Sending) {
     this.#sending = sending

@@ -62,7 +62,7 @@ export class PackReader {
   /** @returns the files that are complete now. @throws `ERR_AMST_PROTOCOL` */
   take(bytes: Uint8Array): readonly PackedFile[] {
     const whole: PackedFile[] = []
-    for (let offset = 0; offset < bytes.byteLength; ) {
+    for (let offset = 0; offset < bytes.byteLength;) {
       if (this.#headFilled < PACKED_HEAD_BYTES) {
         const part = bytes.subarray(offset, offset + PACKED_HEAD_BYTES - this.#headFilled)
         this.#head.set(part, this.#headFilled)

@@ -84,7 +84,7 @@ export class Placement {
     const fd = openSync(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, OWNER_ONLY)
     try {
       // This ends, because each call writes at least one byte or throws.
-      for (const part of parts) for (let done = 0; done < part.byteLength; ) done += writeSync(fd, part, done)
+      for (const part of parts) for (let done = 0; done < part.byteLength;) done += writeSync(fd, part, done)
       const seconds = secondsOf(mtimeNs)
       if (system().hasModes) fchmodSync(fd, mode)
       futimesSync(fd, seconds, seconds)

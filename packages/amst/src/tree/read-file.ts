@@ -80,7 +80,7 @@ async function digestOf(handle: FileHandle, hash: Hash, signal: AbortSignal): Pr
   const whole = hash.stream()
   const buffer = Buffer.allocUnsafeSlow(READ_BYTES)
   // Runs until the end of the file.
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     signal.throwIfAborted()
     const { bytesRead } = await file.read(buffer, 0, buffer.byteLength, offset)
     if (bytesRead === 0) return Uint8Array.from(whole.digest())

@@ -1,5 +1,5 @@
 import { realpath } from 'node:fs/promises'
-import { callListener, checkFunction, checkObject, Deferred, onAbort, reportThrown } from '@dwcp/base'
+import { callListener, checkFunction, checkObject, onAbort, reportThrown } from '@dwcp/base'
 import { isDwcpError, silentLogger } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { checkOptions, checkPaths } from '../check-options.js'
@@ -156,7 +156,7 @@ class ServedDirectory implements TreeDirectory {
     checkOptions(options)
     const { comparesContents = false, resumes = true, signal, onProgress } = options
     let tree: IncomingTree | undefined
-    const whole = new Deferred<TreeReport>()
+    const whole = Promise.withResolvers<TreeReport>()
     whole.promise.catch(() => undefined)
     using _abort = onAbort(signal, () => (tree ? tree.fail(signal?.reason) : whole.reject(signal?.reason)))
     const reading = async (): Promise<void> => {

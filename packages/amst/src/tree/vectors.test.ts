@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { packOf } from '../../test/packs.ts'
 import { decodeAnswer, encodeAnswer } from './answer.ts'
@@ -69,7 +69,7 @@ describe('encoded values are decoded again, and anything else is refused', () =>
 
   test('records are read whatever the chunks of the stream are', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.uint8Array({ maxLength: 40 })), fc.array(fc.nat(200)), async (records, cuts) => {
+      fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), fc.array(fc.nat(200)), async (records, cuts) => {
         const whole = Buffer.concat(records.map(framed))
         async function* pieces(): AsyncGenerator<Uint8Array> {
           let from = 0
@@ -85,11 +85,11 @@ describe('encoded values are decoded again, and anything else is refused', () =>
     )
   })
 
-  test('the files of a pack are read whatever its chunks are', () => {
+  test('the files of a pack are read whatever its chunks are', async () => {
     const files = fc.array(
       fc.record({ entry: fc.nat(2 ** 32 - 1), bytes: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined }) }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(files, fc.array(fc.nat(400)), (packed, cuts) => {
         const pack = packOf(...packed.map(({ entry, bytes }) => (bytes ? { entry, bytes } : { entry })))
         const reader = new PackReader()
@@ -104,7 +104,7 @@ describe('encoded values are decoded again, and anything else is refused', () =>
   })
 })
 
-test('random bytes are either decoded or refused with an error code', () => {
+test('random bytes are either decoded or refused with an error code', async () => {
   const decoders = [
     (bytes: Buffer) => decodeEntry(bytes, false),
     (bytes: Buffer) => decodeEntry(bytes, true),
@@ -122,7 +122,7 @@ test('random bytes are either decoded or refused with an error code', () => {
     packOf({ entry: 1, bytes: name('hello') }),
     encodeAnswer({ kind: 'want', entry: 1 }),
   ]
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 60 }), fc.constantFrom(...seeds)), fc.nat(59), fc.nat(255), (seed, at, value) => {
       const bytes = Buffer.from(seed)
       if (at < bytes.byteLength) bytes[at] = value

@@ -1,4 +1,4 @@
-import { asError, codeOf, Deferred, onAbort } from '@dwcp/base'
+import { asError, codeOf, onAbort } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 import { checkOptions, checkSink } from '../check-options.js'
 import { amstError } from '../errors.js'
@@ -22,14 +22,14 @@ export class Arrival implements V1Transfer {
   readonly number: number = (Arrival.#begun += 1)
   readonly from: string
   readonly lengthBytes: number
-  readonly #over = new Deferred<Error | undefined>()
+  readonly #over = Promise.withResolvers<Error | undefined>()
   /** Resolves when the transfer has ended: to the error if it failed, otherwise to undefined. */
   readonly over: Promise<Error | undefined> = this.#over.promise
   readonly #limits: V1Limits
   readonly #clock: Clock
   readonly #cover: ReceivedRanges
-  readonly #target = new Deferred<Target>()
-  readonly #whole = new Deferred()
+  readonly #target = Promise.withResolvers<Target>()
+  readonly #whole = Promise.withResolvers<void>()
   #timer: Disposable
   #inOrder: InOrder | undefined
   #state: 'announced' | 'taken' | 'over' = 'announced'

@@ -66,7 +66,7 @@ export class ChunkParser {
   /** @throws `ERR_AMST_PROTOCOL`, `ERR_AMST_LIMIT`: nothing more can be read from the connection. */
   *parts(bytes: Uint8Array): Generator<ChunkPart, void, undefined> {
     // This ends, because each round consumes at least one byte.
-    for (let at = 0; at < bytes.byteLength; ) {
+    for (let at = 0; at < bytes.byteLength;) {
       if (this.#leftBytes > 0) {
         const piece = bytes.subarray(at, at + this.#leftBytes)
         const offset = this.#offset

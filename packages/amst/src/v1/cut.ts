@@ -46,7 +46,7 @@ async function* chunksOfStream({ stream }: StreamSource, { totalBytes, chunkByte
     if (!isUint8Array(piece)) throw new TypeError('a source must give Uint8Array: use a Readable without an encoding')
     if (offset + filled + piece.byteLength > totalBytes) throw wrongLength(totalBytes, offset + filled + piece.byteLength)
     // Copied, because the source's pieces have any length, and all v1 chunks but the last have the same one.
-    for (let taken = 0; taken < piece.byteLength; ) {
+    for (let taken = 0; taken < piece.byteLength;) {
       if (filled === room.byteLength) {
         yield { header: { id: offset / chunkBytes, offset, lengthBytes: filled, totalBytes }, bytes: room }
         offset += filled

@@ -137,7 +137,7 @@ class V1Listener implements V1Server {
 
   /** Each turn of the event loop accepts one connection, so after two turns without any, none was waiting. */
   async #allAccepted(): Promise<void> {
-    for (let accepted = -1; accepted !== this.#accepted; ) {
+    for (let accepted = -1; accepted !== this.#accepted;) {
       accepted = this.#accepted
       await nextTurn()
       await nextTurn()

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
-import { Deferred, messageOf, onAbort } from '@dwcp/base'
+import { messageOf, onAbort } from '@dwcp/base'
 import { type Address, type Clock, systemClock } from '@dwcp/interface'
 import { parseAddress } from '../address.js'
 import { checkOptions } from '../check-options.js'
@@ -113,7 +113,7 @@ class Sending {
   readonly #clock: Clock
   readonly #options: V1SendOptions
   /** Rejects when the transfer fails. */
-  readonly #broken = new Deferred<never>()
+  readonly #broken = Promise.withResolvers<never>()
   #doneBytes = 0
   #isOver = false
   #timer: Disposable

@@ -168,7 +168,7 @@ function isMadeOf(object: Uint8Array, streams: Streams): boolean {
 /** Splits a mutant's stream into the chunks that a reader would see, without an incomplete last one. */
 const chunksAsRead = (stream: Buffer): Buffer[] => {
   const chunks: Buffer[] = []
-  for (let at = 0; at + 16 <= stream.byteLength; ) {
+  for (let at = 0; at + 16 <= stream.byteLength;) {
     const end = at + 16 + stream.readUInt32BE(at + 8)
     if (end > stream.byteLength) break
     chunks.push(stream.subarray(at, end))

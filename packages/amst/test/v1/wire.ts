@@ -34,7 +34,7 @@ export function chunksOf(object: Uint8Array, chunkBytes: number): Buffer[] {
 /** Splits the bytes of one connection into chunks. */
 export function chunksIn(stream: Buffer): Buffer[] {
   const chunks: Buffer[] = []
-  for (let at = 0; at < stream.byteLength; ) {
+  for (let at = 0; at < stream.byteLength;) {
     const end = at + 16 + stream.readUInt32BE(at + 8)
     chunks.push(stream.subarray(at, end))
     at = end
@@ -81,7 +81,7 @@ export async function recording(): Promise<{ readonly address: Address; readonly
   const streams: Promise<Buffer>[] = []
   const server = createServer((socket) => {
     const parts: Buffer[] = []
-    socket.on('error', () => undefined).on('data', (part) => parts.push(part))
+    socket.on('error', () => undefined).on('data', (part: Buffer) => parts.push(part))
     streams.push(new Promise((resolve) => socket.once('close', () => resolve(Buffer.concat(parts)))))
   }).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())

@@ -37,7 +37,7 @@ export function decodeDifference(own: KeyedSet, theirs: readonly number[]): Set<
 function toggle(words: Uint32Array, fingerprint: number, touched?: number[]): void {
   const high = Math.floor(fingerprint / 256)
   const low = secondWord(high, fingerprint - high * 256)
-  for (let cell = 0, state = high | 0; 2 * cell < words.length; ) {
+  for (let cell = 0, state = high | 0; 2 * cell < words.length;) {
     words[2 * cell] = (words[2 * cell] ?? 0) ^ high
     words[2 * cell + 1] = (words[2 * cell + 1] ?? 0) ^ low
     touched?.push(cell)

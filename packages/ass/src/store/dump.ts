@@ -58,7 +58,7 @@ export async function loadState(parts: DumpParts, dump: Uint8Array, signal: Abor
 }
 
 function* entriesIn(dump: Uint8Array) {
-  for (const reader = readerOf(dump); !reader.isAtEnd; ) {
+  for (const reader = readerOf(dump); !reader.isAtEnd;) {
     const type = TYPES[reader.u8()]
     const name = reader.utf8(reader.varint())
     const key = reader.utf8(reader.varint())

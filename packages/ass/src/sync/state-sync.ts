@@ -1,15 +1,5 @@
 import { randomInt } from 'node:crypto'
-import {
-  checkNumber,
-  Deferred,
-  disposable,
-  LinkedAbort,
-  messageOf,
-  SerialQueue,
-  SharedAbort,
-  unlessAborted,
-  withoutUndefined,
-} from '@dwcp/base'
+import { checkNumber, disposable, LinkedAbort, messageOf, SerialQueue, SharedAbort, unlessAborted, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -216,7 +206,7 @@ export class StateSync {
     using abort = new LinkedAbort(signal, this.#closed.signal)
     abort.signal.throwIfAborted()
     this.#readRoster()
-    const result = new Deferred<Result>()
+    const result = Promise.withResolvers<Result>()
     using _wait = start(result.resolve)
     return await unlessAborted(abort.signal, result.promise)
   }

@@ -1,7 +1,7 @@
 import { deflateRawSync } from 'node:zlib'
 import * as Automerge from '@automerge/automerge/slim'
 import { seededRandom } from '@dwcp/base'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, expect, test, vi } from 'vitest'
 import { actorPrefix, packChange, unpackChange } from '../../src/documents/change-format.ts'
 import type { AuthoredChange } from '../../src/documents/document-types.ts'
@@ -153,7 +153,7 @@ test('replicas stay equal and writable under mutated operations', { timeout: 30_
   expect(refused).toBeLessThan(MUTANTS)
 })
 
-test('the document becomes what the draft was made', { timeout: 300_000 }, () => {
+test('the document becomes what the draft was made', { timeout: 300_000 }, async () => {
   const json = fc.jsonValue({ maxDepth: 2 }).filter((value) => !JSON.stringify(value).includes('__proto__'))
   const version = fc.record({ any: json, list: fc.array(fc.oneof(fc.nat(3), fc.array(fc.nat(2)))) })
   const property = fc.property(fc.array(fc.tuple(version, fc.string({ unit: 'grapheme' })), { maxLength: 4 }), (versions) => {
@@ -165,7 +165,7 @@ test('the document becomes what the draft was made', { timeout: 300_000 }, () =>
       expect(JSON.stringify(draft, sorted)).toBe(JSON.stringify({ ...next, text }, sorted))
     }
   })
-  fc.assert(property, { seed: SEED, numRuns: WHOLE ? 1000 : 15 })
+  await fc.assert(property, { seed: SEED, numRuns: WHOLE ? 1000 : 15 })
 })
 
 function sorted(_key: string, value: unknown): unknown {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { decodeValue, encodeValue } from '../../src/crdt/value.js'
 import { collect, contentOf, exchange, heldWrites, IS_WHOLE, idsOf, MAP, NOW_MS, nth, replicaOf, restored, SEED, send } from './replicas.js'
@@ -111,8 +111,8 @@ function play(script: readonly Step[]) {
 
 it(
   'keeps registers, fields with rules, sets and counters equal to a plain model through checkpoints and restarts',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(steps, (script) => {
         const { replicas } = play(script)
         for (const replica of replicas) {
@@ -129,13 +129,13 @@ it(
 
 it(
   'reaches the same state from old and new records in any order, however often they come',
-  () => {
-    fc.assert(
-      fc.property(steps, fc.infiniteStream(fc.noBias(fc.nat())), (script, ranks) => {
+  async () => {
+    await fc.assert(
+      fc.property(steps, fc.iterator(fc.noBias(fc.nat()), { minLength: Infinity }), (script, ranks) => {
         const { replicas, history } = play(script)
-        const shuffled = history.map((bytes) => ({ bytes, rank: ranks.next().value })).sort((a, b) => a.rank - b.rank)
+        const shuffled = history.map((bytes) => ({ bytes, rank: ranks.next().value ?? 0 })).sort((a, b) => a.rank - b.rank)
         const late = replicaOf('late')
-        for (let isNews = true; isNews; )
+        for (let isNews = true; isNews;)
           isNews = shuffled.filter(({ bytes }) => ['applied', 'introduced'].includes(late.receive(bytes).status)).length > 0
         expect(idsOf(late)).toEqual(idsOf(nth(replicas, 0)))
         expect(contentOf(late)).toEqual(contentOf(nth(replicas, 0)))
@@ -149,8 +149,8 @@ it(
 
 it(
   'holds no write at all once everything is deleted and everybody has seen that',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(steps, (script) => {
         const { replicas } = play(script.filter(({ kind }) => kind !== 'increment'))
         for (const key of KEYS) nth(replicas, 0).delete(MAP, key)
@@ -163,8 +163,8 @@ it(
   TIMEOUT_MS,
 )
 
-it('reads every value back as it was written', () => {
-  fc.assert(
+it('reads every value back as it was written', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 5, stringUnit: 'grapheme' }), fc.uint8Array(), fc.maxSafeInteger(), (...value) => {
       expect(decodeValue(encodeValue(value))).toEqual(value)
     }),

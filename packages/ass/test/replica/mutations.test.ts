@@ -29,7 +29,7 @@ function outcomesOf(original: Uint8Array, check: (bytes: Uint8Array) => string):
   const random = seededRandom(SEED)
   const below = (bound: number) => Math.floor(random() * bound)
   const outcomes = new Set<string>()
-  for (let done = 0; done < MUTANTS; ) {
+  for (let done = 0; done < MUTANTS;) {
     const bytes = [...original]
     for (let edits = 1 + below(3); edits > 0; edits -= 1) {
       const at = below(bytes.length)

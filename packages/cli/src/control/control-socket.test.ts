@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import type { ControlHandler } from '@dwcp/base'
 import { controlPath, openControlSocket, readJsonLines } from '@dwcp/base'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { createCaller } from './call.js'
 import { callNode, requireNoLiveNode } from './control-socket.js'
@@ -179,7 +179,7 @@ describe('a control socket', () => {
   test('survives any bytes', async () => {
     await using _socket = await openControlSocket(directory, echo)
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
         for (const reply of await said(bytes)) expect(reply).toHaveProperty('error.code', 'ERR_CLI_CONTROL')
       }),
       { numRuns: 50 },
@@ -222,7 +222,7 @@ describe('a control socket', () => {
 
 test('lines come whole, however their bytes are cut', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.json(), { maxLength: 5 }), fc.integer({ min: 1, max: 7 }), async (values, step) => {
+    fc.property(fc.array(fc.json(), { maxLength: 5 }), fc.integer({ min: 1, max: 7 }), async (values, step) => {
       const bytes = Buffer.from(values.map((value) => `${value}\n`).join(''))
       const pieces = Array.from({ length: Math.ceil(bytes.length / step) }, (_, index) => bytes.subarray(index * step, (index + 1) * step))
       const lines: unknown[] = []

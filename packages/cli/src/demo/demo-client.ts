@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred, SerialQueue } from '@dwcp/base'
+import { SerialQueue } from '@dwcp/base'
 import type { WorkloadClient } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Conversation, Proof } from './demo-options.js'
@@ -78,7 +78,7 @@ export function createDemoClient(client: WorkloadClient, workload: string, teste
     },
     async settle(answers, maxMs) {
       const until = total.answered + answers
-      const enough = new Deferred()
+      const enough = Promise.withResolvers<void>()
       onAnswer = () => total.answered >= until && enough.resolve()
       await Promise.race([enough.promise, requesting, delay(maxMs, undefined, { ref: false })])
     },

@@ -15,15 +15,7 @@ const TEST_MEMORY_PAGES = 16
 /** Each session over RDMA pins a little over 4 MiB, and libfabric pins its own buffers. The usual limit of 8 MiB is too low for that. */
 const MEMLOCK_BYTES_MIN = 64 << 20
 
-export function checkZstd(): Finding {
-  const { kind, reason, canEncode } = codecBackend().zstd
-  if (kind === 'native') return ok(`native: ${reason}`)
-  if (canEncode) return warning(`JavaScript and Node’s zlib: ${reason}`, slowerWithout('libzstd1'))
-  return missing(
-    `it can decode but not encode: ${reason}`,
-    `${system().isLinux ? `${INSTALL}, and libzstd1; or ` : ''}use Node 22.15 or later`,
-  )
-}
+export const checkZstd = (): Finding => preferNative(codecBackend().zstd, 'JavaScript and Node’s zlib', slowerWithout('libzstd1'))
 
 function slowerWithout(library: string): string {
   const { isLinux, name } = system()

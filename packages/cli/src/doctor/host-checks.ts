@@ -6,7 +6,7 @@ import { quantile } from '../quantile.js'
 import { formatBytes, formatDuration } from '../units.js'
 import { type Finding, hostCommand, missing, ok, warning } from './check.js'
 
-const OLDEST_NODE = { major: 20, minor: 19 }
+const OLDEST_NODE = 26
 const SYNC_TRIES = 20
 /** The names of file systems by their type in statfs, in hexadecimal (linux/magic.h). */
 const FILE_SYSTEMS: Readonly<Record<string, string>> = {
@@ -25,12 +25,8 @@ const FILE_SYSTEMS: Readonly<Record<string, string>> = {
 const FIRST_GOOD_QEMU = 9
 
 export function checkNode(): Finding {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
   const text = `${process.version}, ${process.platform} ${process.arch}`
-  const { major: oldest, minor: oldestMinor } = OLDEST_NODE
-  return major > oldest || (major === oldest && minor >= oldestMinor)
-    ? ok(text)
-    : missing(text, `install Node ${oldest}.${oldestMinor} or later`)
+  return Number.parseInt(process.versions.node, 10) >= OLDEST_NODE ? ok(text) : missing(text, `install Node ${OLDEST_NODE} or later`)
 }
 
 export async function checkCompiler(): Promise<Finding> {

@@ -111,7 +111,7 @@ async function get(key: string, flags: KeyFlags & { readonly raw?: boolean }): P
     }
     const { revision } = page
     // The loop ends with the last page.
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       for (const entry of page.entries) {
         output.tell(`${entry.key}\t${valueText(entry)}`, { event: 'key', ...recordOf(entry) })
       }

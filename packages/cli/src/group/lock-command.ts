@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
-import { type ControlArguments, Deferred, endProcessTree, onAbort, system } from '@dwcp/base'
+import { type ControlArguments, endProcessTree, onAbort, system } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { ControlCaller } from '../control/call.js'
 import { usageError } from '../errors.js'
@@ -74,7 +74,7 @@ interface HeldLock {
 async function acquire(caller: ControlCaller, lock: LockRequest, release: AbortController): Promise<HeldLock> {
   using signal = listenForInterruption()
   using _interrupted = onAbort(signal, () => release.abort())
-  const isHeld = new Deferred<unknown>()
+  const isHeld = Promise.withResolvers<unknown>()
   const lease = new LeaseTimer()
   const onEvent = ({ remainingMs, token }: ControlArguments): void => {
     isHeld.resolve(token)
@@ -95,7 +95,7 @@ async function acquire(caller: ControlCaller, lock: LockRequest, release: AbortC
  * report is over.
  */
 class LeaseTimer {
-  readonly expired = new Deferred<never>()
+  readonly expired = Promise.withResolvers<never>()
   #timer: NodeJS.Timeout | undefined
   #expiresAtMs = 0
 

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Deferred, openControlSocket } from '@dwcp/base'
+import { openControlSocket } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import { ask, withMember } from './members.js'
@@ -44,7 +44,7 @@ test('a member that takes no part for now is asked last', async () => {
 test('a node that knows no members says why that may be, and asks for no majority of nobody', async () => {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-members-'))
   onTestFinished(() => rm(root, { recursive: true }))
-  const answer = new Deferred()
+  const answer = Promise.withResolvers<void>()
   const wiped = await member(root, 'wiped', { members: { incoming: [], outgoing: [], learners: [] } }, () => answer.promise)
   onTestFinished(() => answer.resolve())
   const put = withMember({ dir: [wiped] }, (one) => ask(one, 'kv.put', {}, { signal: new AbortController().signal, timeout: 200 }))

@@ -1,6 +1,5 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { Deferred } from '@dwcp/base'
 import { cliError } from '../errors.js'
 
 /** One TCP connection to Redis. It is never opened again, so each answer shows that the connection has lived until then. */
@@ -12,7 +11,7 @@ export interface RedisConnection extends Disposable {
 export async function connectRedis(port: number): Promise<RedisConnection> {
   const socket = connect(port, '127.0.0.1').setNoDelay().setEncoding('latin1')
   await once(socket, 'connect')
-  const waiting: Deferred<string>[] = []
+  const waiting: PromiseWithResolvers<string>[] = []
   const lost = (): Error => cliError('ERR_CLI_NOT_VERIFIED', 'the connection to Redis in the guest was lost')
   let rest = ''
   let isValueNext = false
@@ -35,7 +34,7 @@ export async function connectRedis(port: number): Promise<RedisConnection> {
   return {
     call(...words) {
       if (socket.destroyed) return Promise.reject(lost())
-      const answer = new Deferred<string>()
+      const answer = Promise.withResolvers<string>()
       waiting.push(answer)
       // Commands of one turn of the event loop share their packets, each of which is costly for an emulated guest.
       if (socket.writableCorked === 0) {

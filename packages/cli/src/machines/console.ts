@@ -65,7 +65,7 @@ export async function runConsole(machine: string, { dir, follow, history }: Cons
         () => (isTyped = true),
         (error: unknown) => signal.aborted || ending.abort((failure = error)),
       )
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const wasTyped = isTyped
       isOver = !(await print(WAIT_MS)) && wasTyped
     }

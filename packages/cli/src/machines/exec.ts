@@ -93,7 +93,7 @@ async function printOutput(call: Call): Promise<number> {
       data === '' ? resolve() : stream.write(data, 'base64', (error) => (error ? reject(error) : resolve())),
     )
   // Ends with the exit status or an error.
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const output = answerWith<Output>(await call('exec.read', { from, waitMs: WAIT_MS }), 'stdout', 'stderr', 'next')
     await Promise.all([print(process.stdout, output.stdout), print(process.stderr, output.stderr)])
     if (output.exitCode !== undefined) return output.exitCode
@@ -105,7 +105,7 @@ async function sendInput(call: Call, hasTerminal: boolean, signal: AbortSignal):
   using _reading = onAbort(signal, () => process.stdin.destroy())
   let offset = 0
   for await (const bytes of process.stdin) {
-    for (const first = offset; offset < first + bytes.length; ) {
+    for (const first = offset; offset < first + bytes.length;) {
       const data = bytes.toString('base64', offset - first, offset - first + INPUT_BYTES)
       offset = answerWith<{ next: number }>(await call('exec.write', { offset, data }), 'next').next
     }

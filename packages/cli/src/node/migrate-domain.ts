@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import type { LibvirtProgress, LibvirtReport, LibvirtSockets } from '@dwcp/core/machines'
 import { isDwcpError } from '@dwcp/interface'
 import { answerWith, hasFields } from '../control/call.js'
@@ -35,7 +35,7 @@ export async function migrateDomain(move: DomainMove, output: Output, signal: Ab
   using display = await createProgressDisplay(output)
   // Ctrl-C does not cut the connections, since libvirt may be past the point at which it can give up.
   using carrying = new LinkedAbort()
-  const ready = new Deferred<LibvirtSockets>()
+  const ready = Promise.withResolvers<LibvirtSockets>()
   const onEvent = (event: object): void => {
     if (hasFields<{ sockets: LibvirtSockets }>(event, 'sockets')) ready.resolve(event.sockets)
     if (!hasFields<LibvirtProgress>(event, 'rawBytes', 'diskBytes')) return

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { type IncomingMessage, request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Deferred, writeAddress } from '@dwcp/base'
+import { writeAddress } from '@dwcp/base'
 // The commands load it when first used, which takes seconds from source.
 import '@dwcp/core'
 import { openControlSocket } from '@dwcp/base'
@@ -26,7 +26,7 @@ const ends: (() => Promise<void>)[] = []
 /** Runs a command in this process, and returns when it has printed its first record. */
 async function start(command: (context: { output: Output; signal: AbortSignal }) => Promise<void>) {
   const records: { url: string; address: Address }[] = []
-  const first = new Deferred<(typeof records)[number]>()
+  const first = Promise.withResolvers<(typeof records)[number]>()
   const stop = new AbortController()
   const write = (line: string): void => {
     records.push(JSON.parse(line))

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Deferred, openControlSocket } from '@dwcp/base'
+import { openControlSocket } from '@dwcp/base'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
@@ -25,7 +25,7 @@ test.runIf(hasChromium && IS_WHOLE)(
       'audit.list': async () => ({ records: [] }),
       'control.overview': async () => ({ workloads: [], backups: [] }),
     })
-    const printed = new Deferred<{ url: string }>()
+    const printed = Promise.withResolvers<{ url: string }>()
     const output = createOutput({ json: true, screen: { write: (line: string) => printed.resolve(JSON.parse(line)) }, env: {} })
     const stop = new AbortController()
     const listen = { host: '127.0.0.1', port: 0 }

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Deferred, openControlSocket } from '@dwcp/base'
+import { openControlSocket } from '@dwcp/base'
 import { startControl } from '@dwcp/control'
 import { startNode } from '@dwcp/core'
 import type { Browser, Page } from 'playwright-core'
@@ -25,7 +25,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
   }, WAIT.timeout)
 
   async function open(directory: string, isReadOnly = false): Promise<void> {
-    const url = new Deferred<string>()
+    const url = Promise.withResolvers<string>()
     const stop = new AbortController()
     const output = createOutput({ json: true, screen: { write: (line: string) => url.resolve(JSON.parse(line).url) }, env: {} })
     const listen = { host: '127.0.0.1', port: 0 }

@@ -73,7 +73,7 @@ async function countFailovers(cluster: GrayCluster): Promise<number> {
   const { epoch, hosts, kind } = cluster
   const syncs = (): number => HOSTS.reduce((all, name) => all + hosts[name].hits, 0)
   for (const name of HOSTS) hosts[name].set('syncMs', SLOW_SYNC_MS)
-  for (let passed = 0; passed < SLOW_SECONDS; ) {
+  for (let passed = 0; passed < SLOW_SECONDS;) {
     const step = Math.min(60, SLOW_SECONDS - passed)
     await cluster.within(step * 1000, () => false)
     passed += step

@@ -52,7 +52,7 @@ export async function runGrayFaults(tools: GrayTools, options: GrayRunOptions): 
     while (next() >= 0) {
       await using cluster = new GrayCluster(tools, workload, replicas)
       await cluster.open()
-      for (let isSound = true; isSound && next() >= 0; ) {
+      for (let isSound = true; isSound && next() >= 0;) {
         const [drawn] = left.splice(next(), 1) as [Drawn]
         const course: Course = {}
         const startMs = performance.now()

@@ -156,7 +156,7 @@ async function openDoor(hosts: ThreeHosts, name: HostName): Promise<Door> {
       socket.write('+')
       // An answer is one small segment, so it arrives in one piece.
       const { value } = await answers.next()
-      return value[0]
+      return value?.[0]
     },
   }
 }

@@ -178,7 +178,7 @@ function openEcho(port: number) {
   const exchange = async (): Promise<void> => {
     const bytes = randomBytes(ECHO_BYTES)
     socket.write(bytes)
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const { value } = await answers.next()
       expect(value?.equals(bytes.subarray(at, at + value.length)), `the bytes from ${at} on`).toBe(true)
       at += value.length

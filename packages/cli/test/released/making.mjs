@@ -81,7 +81,7 @@ export async function start(id, port, more = '') {
 /** Repeats a command until it succeeds and prints what is awaited. */
 export async function until(line, awaited = /(?:)/) {
   let last
-  for (const endMs = Date.now() + 90_000; Date.now() < endMs; ) {
+  for (const endMs = Date.now() + 90_000; Date.now() < endMs;) {
     try {
       last = dwcp(line)
       if (awaited.test(last)) return

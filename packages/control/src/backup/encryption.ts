@@ -55,7 +55,7 @@ export class BackupKey {
     }
     return {
       push(piece) {
-        for (let at = 0; at < piece.length; ) {
+        for (let at = 0; at < piece.length;) {
           const taken = piece.subarray(at, at + CHUNK_BYTES - filledBytes)
           chunk.set(taken, filledBytes)
           at += taken.length

@@ -29,7 +29,7 @@ export async function* lendPieces(path: string): Bytes {
   await using file = await open(path, 'r')
   const lengthBytes = Math.min((await file.stat()).size, STEP_BYTES)
   let spare = Buffer.allocUnsafeSlow(lengthBytes)
-  for (let piece = await file.read(Buffer.allocUnsafeSlow(lengthBytes)); piece.bytesRead > 0; ) {
+  for (let piece = await file.read(Buffer.allocUnsafeSlow(lengthBytes)); piece.bytesRead > 0;) {
     const next = file.read(spare)
     // It is awaited below, unless the reader stops.
     next.catch(() => undefined)

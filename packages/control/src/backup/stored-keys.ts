@@ -31,7 +31,7 @@ export async function startLoneNode(directory: string): Promise<LoneNode> {
 /** The keys of one revision, in order. Those with a lease are left out, since they may end at any moment. */
 export async function* lastingEntries(kv: Kv, signal: AbortSignal, at?: number): AsyncGenerator<KvEntry> {
   const revision = at ?? (await kv.status({ signal })).revision
-  for (let from: string | undefined = '\0'; from !== undefined; ) {
+  for (let from: string | undefined = '\0'; from !== undefined;) {
     const { entries, isMore } = await kv.range({ from }, { revision, limit: 1000, signal })
     yield* entries.filter(({ lease }) => !lease)
     from = isMore ? `${entries.at(-1)?.key}\0` : undefined

@@ -314,7 +314,7 @@ class Taking {
       } else if (keepers !== undefined || machines.has(workload)) missing.set(workload, undefined)
       else this.leftOut.push(`the workload ${workload}, which is not durable`)
     }
-    for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0; ) {
+    for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0;) {
       for (const workload of missing.keys())
         await (machines.has(workload) ? inTurn(workload, () => this.#copyMachine(workload)) : this.#copy(workload)).then(
           () => missing.delete(workload),

@@ -1,4 +1,4 @@
-import { Deferred, disposable, unlessAborted } from '@dwcp/base'
+import { disposable, unlessAborted } from '@dwcp/base'
 import type { OperationCall, ReportedProblem } from '@dwcp/core'
 import type { Clock } from '@dwcp/interface'
 
@@ -37,7 +37,7 @@ export class Turns {
       using _waiting = this.wait(job, `${holder.job.title}, which uses ${what}`, 'transfer')
       await unlessAborted(job.signal, holder.done)
     }
-    const done = new Deferred()
+    const done = Promise.withResolvers<void>()
     this.#holders.set(what, { job, done: done.promise })
     try {
       return await work()

@@ -1,4 +1,4 @@
-import { Deferred, unlessAborted } from '@dwcp/base'
+import { unlessAborted } from '@dwcp/base'
 import { expect, test } from 'vitest'
 import { KnownHomes } from './known-homes.js'
 
@@ -7,7 +7,7 @@ const AT = { host: '192.0.2.1', port: 7400 }
 /** A dial to the node "a" that lasts until `answer` is settled. */
 function dialling() {
   const known = new KnownHomes(() => undefined)
-  const answer = new Deferred<string>()
+  const answer = Promise.withResolvers<string>()
   const closing = new AbortController()
   const tried: string[] = []
   const result = known.dial('a', closing.signal, (homes, signal) => {

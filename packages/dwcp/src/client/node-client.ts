@@ -1,4 +1,4 @@
-import { Deferred, sleep } from '@dwcp/base'
+import { sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type NodeId, type Principal } from '@dwcp/interface'
 import { CLIENT_SERVICE } from '../links/link-monitor.js'
 import type { Network } from '../links/network.js'
@@ -22,7 +22,7 @@ export class NodeClient implements AsyncDisposable {
   readonly #network: Network
   readonly #server: () => RequestServer
   readonly #clock: Clock
-  readonly #links = new Map<NodeId, { listener: Listener | undefined; readonly closed: Deferred }>()
+  readonly #links = new Map<NodeId, { listener: Listener | undefined; readonly closed: PromiseWithResolvers<void> }>()
   readonly #closing = new AbortController()
   readonly #receiver: Disposable
 
@@ -62,7 +62,10 @@ export class NodeClient implements AsyncDisposable {
       if (waitedMs >= DIAL_MS) throw new DwcpError('ERR_AMST_UNREACHABLE', `no session within ${DIAL_MS} ms`, { retryable: true })
       await sleep(this.#clock, LOOK_MS, signal)
     }
-    const link: { listener: Listener | undefined; readonly closed: Deferred } = { listener: undefined, closed: new Deferred() }
+    const link: { listener: Listener | undefined; readonly closed: PromiseWithResolvers<void> } = {
+      listener: undefined,
+      closed: Promise.withResolvers<void>(),
+    }
     this.#links.get(name)?.closed.resolve()
     this.#links.set(name, link)
     return {
@@ -82,7 +85,7 @@ export class NodeClient implements AsyncDisposable {
   #ownLink(): NodeLink {
     const name = this.#network.transport.self
     const peer: Principal = { nodeId: name, roles: [], domain: 'trusted' }
-    const closed = new Deferred()
+    const closed = Promise.withResolvers<void>()
     let listener: Listener | undefined
     // Each side gets a message only when the other has finished its step, as over a network.
     const later = (deliver: () => void): boolean => {

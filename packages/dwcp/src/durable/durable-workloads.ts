@@ -1,4 +1,4 @@
-import { Deferred, disposable, invariant, KeyedSerialQueue, messageOf, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
+import { disposable, invariant, KeyedSerialQueue, messageOf, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
 import {
   type DiskContent,
   type DurableSettings,
@@ -201,8 +201,8 @@ export class DurableWorkloads implements AsyncDisposable {
   async target(source: Grant, kind: string): Promise<DurableArrivalTarget> {
     const { workload: id } = source
     await this.#started
-    const turn = new Deferred<DurableArrivalTarget>()
-    const over = new Deferred()
+    const turn = Promise.withResolvers<DurableArrivalTarget>()
+    const over = Promise.withResolvers<void>()
     const run = (workload: HostedWorkload, grant: Grant, activation?: Promise<unknown>): Promise<void> =>
       this.#run(workload, { kind, grant, activation }).catch((error: unknown) => workload.release(grant).then(() => Promise.reject(error)))
     const isOwnerOverdue = (): boolean => this.keepers?.isOwnerOverdue(id) ?? false

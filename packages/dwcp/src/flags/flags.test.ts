@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FLAG_DEFAULTS, type FlaggedComponent, parseFlags, rolloutBucket, usesV3 } from '../index.ts'
 
@@ -70,8 +70,8 @@ describe('flags', () => {
     expect(rolloutBucket('foobar')).toBe(0xbf9cf968 % 100)
   })
 
-  test('a node in the rollout at some percentage is in it at every higher one', () => {
-    fc.assert(
+  test('a node in the rollout at some percentage is in it at every higher one', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.integer({ min: 0, max: 100 }), fc.integer({ min: 0, max: 100 }), (node, x, y) => {
         const at = (v3RolloutPercentage: number): boolean => usesV3({ ...FLAG_DEFAULTS, v3RolloutPercentage }, 'transport', node)
         if (at(Math.min(x, y))) expect(at(Math.max(x, y))).toBe(true)

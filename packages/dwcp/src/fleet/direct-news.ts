@@ -92,7 +92,7 @@ export class DirectNews {
     const { calls, domains, early, group, view } = this.#parts
     const leader = group?.status().leader ?? view.alive().find((node) => view.membersLedBy(node) !== undefined)
     if (leader === undefined || !view.isAlive(leader) || !view.supports(leader, 'direct-news')) return
-    for (let count = NEWS_PAGE; count === NEWS_PAGE; ) {
+    for (let count = NEWS_PAGE; count === NEWS_PAGE;) {
       const position = this.#heard?.leader === leader ? this.#heard.position : 0
       const page = v.parse(NewsPageSchema, await calls.call(leader, { kind: 'news-since', position }))
       // Any node can claim to lead, and this one speaks for others.

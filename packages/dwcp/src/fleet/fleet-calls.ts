@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { Deferred, detailsOf, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { detailsOf, isRecord, LinkedAbort, messageOf, SharedAbort, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -135,7 +135,7 @@ export class FleetCalls implements Disposable {
         details: { node: to, workload: request.workload },
       })
     const onProgress = ending.abortIfStalled(clock, silenceMs, () => unanswered())
-    const result = new Deferred<unknown>()
+    const result = Promise.withResolvers<unknown>()
     let isMissing = true
     let pollMs = RETRY_MS
     let heardMs = clock.monotonicMs()

@@ -49,6 +49,6 @@ test('bursts of work, one long stall and a busy host are no problem, and a calm 
   clock.pass(20_000)
   expect(changesMs).toEqual([])
   let looks = 0
-  for (const endMs = clock.nowMs() + 60_000; clock.next(endMs); ) looks++
+  for (const endMs = clock.nowMs() + 60_000; clock.next(endMs);) looks++
   expect(looks).toBe(12)
 })

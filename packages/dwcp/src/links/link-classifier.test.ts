@@ -1,5 +1,5 @@
 import type { LinkSample, NetworkMode } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { LinkClassifier } from './link-classifier.ts'
 
@@ -96,8 +96,8 @@ describe('the class of a link', () => {
     expect(detector.mode).toBe('datacenter')
   })
 
-  test('is always one of the three, whatever is fed', () => {
-    fc.assert(
+  test('is always one of the three, whatever is fed', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.double({ min: 0, max: 1e6, noNaN: true }), fc.double({ min: 0, max: 1e3, noNaN: true }))),
         (samples) => {

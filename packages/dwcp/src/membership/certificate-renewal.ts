@@ -1,4 +1,4 @@
-import { callListener, Deferred, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
+import { callListener, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted, writeAddress } from '@dwcp/base'
 import type { IncomingObject, NodeId, Principal } from '@dwcp/interface'
 import { hasAuthority, installBundle } from '@dwcp/security'
 import type { CertificateIssuer } from './certificate-issuer.js'
@@ -39,7 +39,7 @@ export class CertificateRenewal {
   readonly #toAsk = new Set<string>()
   /** The address that has renewed the certificate last. */
   #holder: string | undefined
-  readonly #tried = new Deferred()
+  readonly #tried = Promise.withResolvers<void>()
 
   constructor(parts: RenewalParts) {
     this.#parts = parts

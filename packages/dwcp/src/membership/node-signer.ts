@@ -140,7 +140,7 @@ function checkedChain(bytes: Uint8Array, { authorities, checkedChains }: Keys, n
   const known = checkedChains.get(cacheKey)
   if (known?.every(isValid)) return known
   const chain: X509Certificate[] = []
-  for (const reader = readerOf(bytes); !reader.isAtEnd; ) {
+  for (const reader = readerOf(bytes); !reader.isAtEnd;) {
     const certificate = new X509Certificate(reader.take(reader.u16()))
     const former = chain.at(-1)
     if (!isValid(certificate) || (former && !isIssuedBy(former, certificate))) return []

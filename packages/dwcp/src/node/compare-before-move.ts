@@ -77,7 +77,10 @@ export async function compareOff({ calls, disks, durable, options }: ComparisonP
 }
 
 /** What the last comparison has found against the disks of a machine on this node, whether it runs or is off. */
-export function doubtOf({ disks, durable, options }: Omit<ComparisonParts, 'calls' | 'clock'>, id: WorkloadId): string | undefined {
+export function doubtOf(
+  { disks, durable, options }: Pick<ComparisonParts, 'disks' | 'durable' | 'options'>,
+  id: WorkloadId,
+): string | undefined {
   const known = disks.heardOf(id)
   const own = known.newest.find(({ node }) => node === options.id)
   if (own?.isOff !== true) return durable.current?.checks.list(id).find(({ state }) => state === 'differs')?.reason

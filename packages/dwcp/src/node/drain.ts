@@ -66,7 +66,7 @@ export class Drain {
     const counts = this.#countCopies()
     await this.#moveAll(ending.signal)
     // A copy may become a workload meanwhile, by a take-over, and its move leaves a copy again.
-    for (let moved = -1; moved < this.#moved.length; ) {
+    for (let moved = -1; moved < this.#moved.length;) {
       moved = this.#moved.length
       await this.#moveCopies(ending.signal)
       await this.#moveAll(ending.signal)

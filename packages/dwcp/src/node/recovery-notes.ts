@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
-import { Deferred, disposable, readFileLimited, replaceFile, SerialQueue } from '@dwcp/base'
+import { disposable, readFileLimited, replaceFile, SerialQueue } from '@dwcp/base'
 import { DwcpError, type Logger, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
@@ -42,7 +42,7 @@ export class RecoveryNotes {
   readonly returns: Broadcast<NodeId> = new Broadcast()
   readonly #options: NodeOptions
   readonly #logger: Logger
-  readonly #leftOut = new Deferred<string>()
+  readonly #leftOut = Promise.withResolvers<string>()
   readonly #writes = new SerialQueue()
   /** The lost members whose return is in the log. One that is refused calls again and again. */
   readonly #logged = new Set<NodeId>()

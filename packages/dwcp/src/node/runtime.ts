@@ -217,7 +217,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     phases,
     crashRecovery,
     sources,
-    progress: new WeakMap(),
+    progress: new WeakMap<object, MigrationProgress>(),
   }
   const adopted = settleFormerRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())

@@ -31,7 +31,7 @@ import { forwardOrHandle, handleAsOwner } from './entry/forwarding.js'
 import { type Operation, type OperationContext, type OperationParts, operationError, parseArguments } from './entry/operation.js'
 import { OPERATIONS, PEER_CALLS } from './table.js'
 
-const CHANNEL = tracingChannel<unknown, OperationTrace>('dwcp:operation')
+const CHANNEL = tracingChannel<OperationTrace>('dwcp:operation')
 const Origin = v.object({ tenant: v.optional(Name), trace: v.optional(Name) })
 const Subject = v.object({ workload: v.string() })
 const OnBehalfOf = v.object({ nodeId: Name, roles: v.array(Name), domain: v.picklist(['trusted', 'untrusted']) })

@@ -34,7 +34,7 @@ export async function rightsKeys(kv: Kv, signal: AbortSignal): Promise<readonly 
 
 async function namesUnder(kv: Kv, prefix: string, signal: AbortSignal): Promise<readonly string[]> {
   const keys: string[] = []
-  for (let isMore = true; isMore; ) {
+  for (let isMore = true; isMore;) {
     // The prefix ends with a slash, which a zero follows.
     const page = await kv.range({ from: `${keys.at(-1) ?? prefix}\0`, to: `${prefix.slice(0, -1)}0` }, { signal, keysOnly: true })
     keys.push(...page.entries.map(({ key }) => key))

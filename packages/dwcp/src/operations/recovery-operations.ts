@@ -1,4 +1,4 @@
-import { Deferred, disposable, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { disposable, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { clusterOf } from '../durable/stored-cluster.js'
@@ -296,7 +296,7 @@ async function beginAlone(
 
 /** Keeps this node from taking over with a copy while another survivor has a newer one. */
 function holdOlderCopies(own: Holdings, survivors: readonly Holdings[], { runtime }: OperationContext): Disposable {
-  const released = new Deferred()
+  const released = Promise.withResolvers<void>()
   const ends = new Map(own.copies.filter(({ id }) => !own.runs.includes(id)).map((copy) => [copy.id, copy]))
   for (const copy of survivors.flatMap(({ copies }) => copies))
     if (ends.has(copy.id) && lead(copy, ends.get(copy.id)) > 0)

@@ -169,7 +169,7 @@ async function setStopped(
 /** The order is written like an answer, so it would wait as long as those do. It cannot be taken back. */
 async function failWhenHeldUp(workload: WorkloadId, { context, runtime }: OperationContext, done: AbortSignal): Promise<never> {
   // Ends with the order, at the latest.
-  for (let heldMs = 0; ; ) {
+  for (let heldMs = 0; ;) {
     await sleep(context.clock, POLL_MS, done)
     const { durable, reason = 'its disk is full' } = runtime.table.status(workload)
     heldMs = durable?.condition === 'held up' ? heldMs + POLL_MS : 0

@@ -227,7 +227,7 @@ async function countKeys(kv: Kv, span: Selection, signal: AbortSignal): Promise<
   const prefix = typeof span === 'object' && 'prefix' in span ? span.prefix : ''
   let page = await kv.range(span, { signal })
   // Ends with the last page, or with the first key after the prefix.
-  for (let count = 0; ; ) {
+  for (let count = 0; ;) {
     const { length } = page.entries.filter(({ key }) => key.startsWith(prefix))
     count += length
     if (!page.isMore || length < page.entries.length) return count

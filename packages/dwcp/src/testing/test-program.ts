@@ -110,7 +110,7 @@ async function moduleOf(file: string | URL | Uint8Array, options: TestProgramOpt
 
 async function namesOf(host: TestHost): Promise<string[]> {
   const all: string[] = []
-  for (let left = 1; left > 0; ) {
+  for (let left = 1; left > 0;) {
     const answer = await host.request(encodeNamesRead({ prefix: '', after: all.at(-1) ?? '', limit: 10_000 }))
     const { names, count }: { names: string[]; count: number } = Object(decodeResult(answer))
     all.push(...names)

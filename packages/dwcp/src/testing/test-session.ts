@@ -77,7 +77,7 @@ class Session {
 
   async events(feed: string): Promise<unknown[]> {
     const events: unknown[] = []
-    for (let from: number | 'oldest' | undefined = 'oldest'; from !== undefined; ) {
+    for (let from: number | 'oldest' | undefined = 'oldest'; from !== undefined;) {
       const reader = ++this.#lastReader
       const page: SocketNotice = await this.#noticeOf(-reader, ['follow', SLOT, reader, feed, from])
       const texts = page[2] === '' ? [] : page[2].split('\n')
@@ -116,7 +116,7 @@ class Session {
   }
 
   async #poll(): Promise<void> {
-    for (let next = 0; this.endReason === undefined; ) {
+    for (let next = 0; this.endReason === undefined;) {
       const answer = await this.#ask(['poll', this.#id, next])
       if (answer === null) return this.#end('the class has dropped it')
       const notices: SocketNotice[] = Array.isArray(answer) ? answer[1] : []

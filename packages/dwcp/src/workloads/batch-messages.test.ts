@@ -1,5 +1,5 @@
 import { systemClock } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { beginCalls, beginResults, readCalls, readResults, writeCall, writeResult } from './batch-messages.js'
 import { BatchStream } from './batch-stream.js'
@@ -27,9 +27,9 @@ test('calls and results have the bytes that the wire format names, and are read 
   expect(readResults(batch.finish())).toEqual({ workload: 'w', results })
 })
 
-test('any bytes are read or refused with a RangeError', () => {
+test('any bytes are read or refused with a RangeError', async () => {
   const stream = new BatchStream({ send: () => true, isOpen: () => true }, systemClock)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ max: 5, maxLength: 30 }), (bytes) => {
       for (const read of [readCalls, readResults, (part: Uint8Array) => stream.receive(part)]) {
         try {

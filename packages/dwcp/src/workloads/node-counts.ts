@@ -46,7 +46,7 @@ export interface ArrivalEvent {
 
 const answers = channel('dwcp:answer')
 const arrivals = channel('dwcp:arrival')
-const migrations = tracingChannel<unknown, MigrationTrace>('dwcp:migration')
+const migrations = tracingChannel<MigrationTrace>('dwcp:migration')
 
 let readMs = 0
 const forgetTime = (): void => void (readMs = 0)

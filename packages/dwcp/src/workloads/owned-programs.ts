@@ -152,7 +152,7 @@ class NodeCaller implements OwnedProgram {
     const lane = this.#freeLanes.pop() ?? ++this.#lanes
     const client = laneName(this.#name, lane)
     // Repeats until it has a final result, or the workload is gone.
-    for (let sequence = ++this.#sequence; ; ) {
+    for (let sequence = ++this.#sequence; ;) {
       if (traitsOf(workload).source === undefined) this.end()
       signal.throwIfAborted()
       try {

@@ -1,4 +1,4 @@
-import { Deferred, disposable, every, LinkedAbort, messageOf, onAbort, sleep, unlessAborted } from '@dwcp/base'
+import { disposable, every, LinkedAbort, messageOf, onAbort, sleep, unlessAborted } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type Logger, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress, Migrator, PrefetchOptions } from '@dwcp/migration'
 import type { StandbyStatus } from './workload-status.js'
@@ -29,10 +29,10 @@ interface Entry {
   readonly memoryBytes: number
   readonly abort: LinkedAbort
   /** Resolves when the entry is removed, and its export is undone. */
-  readonly over: Deferred
+  readonly over: PromiseWithResolvers<void>
   readonly listeners: Set<(progress: MigrationProgress) => void>
   state: StandbyStatus['state']
-  ready: Deferred
+  ready: PromiseWithResolvers<void>
   sent: Pick<MigrationProgress, 'rawBytes' | 'wireBytes'>
   /** When it became ready, and what had been sent by then. */
   since?: { readonly atMs: number; readonly wireBytes: number }
@@ -110,10 +110,10 @@ export class Standbys {
       to,
       abort,
       memoryBytes: order.memoryBytes,
-      over: new Deferred(),
+      over: Promise.withResolvers<void>(),
       listeners: new Set(),
       state: 'copying',
-      ready: new Deferred(),
+      ready: Promise.withResolvers<void>(),
       sent: { rawBytes: 0, wireBytes: 0 },
     }
     this.#entries.set(id, entry)
@@ -141,7 +141,7 @@ export class Standbys {
       signal.throwIfAborted()
       const isBusy = isReturn && ['ERR_MACHINE_STATE', 'ERR_MIGRATION_IN_PROGRESS'].some((code) => isDwcpError(error, code))
       if (!isBusy && !(isDwcpError(error) && error.details['reason'] === 'gave-way')) throw error
-      if (entry.state === 'ready') entry.ready = new Deferred()
+      if (entry.state === 'ready') entry.ready = Promise.withResolvers<void>()
       this.#enter(entry, 'waiting')
       await sleep(this.#parts.clock, RETURN_MS, signal)
     }

@@ -1,7 +1,6 @@
 // Real nodes whose classes fall asleep after a moment. sleep-oracle.scenario.test.ts has the races.
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
@@ -28,7 +27,7 @@ function watched(): { readonly ran: Set<string>; readonly wasm: NonNullable<Node
 }
 
 test('a call, a timer and the result of an effect wake a class, and its reader gets each event', async () => {
-  const result = new Deferred<string>()
+  const result = Promise.withResolvers<string>()
   const node = await new TestNodes().start('a', { wasm, effects: { later: () => result.promise } })
   await node.run(module, { id: 'w', durable: true })
   const dozer = dozerOn(node)
@@ -47,7 +46,7 @@ test('a call, a timer and the result of an effect wake a class, and its reader g
 
 test('a restart loads only the sleepers that have an effect under way, until a call or a timer needs another', async () => {
   const nodes = new TestNodes()
-  const before = await nodes.start('a', { wasm, effects: { later: () => new Deferred().promise } })
+  const before = await nodes.start('a', { wasm, effects: { later: () => Promise.withResolvers<void>().promise } })
   for (const id of ['w', 'busy', 'timer']) await before.run(module, { id, durable: true })
   await dozerOn(before).act('before', 'call')
   dozerOn(before, 'busy')

@@ -1,7 +1,6 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
 import type { StateChunk } from '@dwcp/interface'
 import { kv } from '@dwcp/migration'
 import { programDigest } from '@dwcp/migration/durable'
@@ -182,7 +181,7 @@ test('neither an answer nor its repetition goes out before the sync, whatever th
   const counter = new Counter()
   await counter.raise(workload)
   const before = await workload.stats()
-  const synced = new Deferred()
+  const synced = Promise.withResolvers<void>()
   watchers.set(directory, ({ kind }) => (kind === 'sync' ? synced.promise : undefined))
   const first = counter.raise(workload)
   while (workload.durableStats().unsafeBytes < 1000) await workload.stats()

@@ -15,7 +15,7 @@ test('the records of requests that come one by one reach the log in their order,
     const long = put('a', 5000)
     await new Promise(setImmediate)
     await new Promise(setImmediate)
-    for (const untilMs = performance.now() + 0.1 * (round % 10); performance.now() < untilMs; );
+    for (const untilMs = performance.now() + 0.1 * (round % 10); performance.now() < untilMs;);
     await Promise.all([long, put('b', 10)])
   }
   await counter.raise(first)

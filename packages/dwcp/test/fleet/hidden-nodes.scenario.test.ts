@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Deferred } from '@dwcp/base'
 import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
 import { silentLogger } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
@@ -80,7 +79,7 @@ test('a hidden node is known as such although it learns that while it still star
   const nodes = new TestNodes()
   const relay = await nodes.start('op', as('op'))
   // A node lists the disks of its drivers after gossip has begun. Its group dials the relay meanwhile.
-  const homes = new Deferred()
+  const homes = Promise.withResolvers<void>()
   const disks = { list: () => homes.promise.then(() => []), find: async () => undefined }
   const logger = { ...silentLogger, info: (_: unknown, text: string) => void (text.includes('reached through') && homes.resolve()) }
   const drivers = [{ ...createHostingMemoryDriver({ host: new Map() }), disks } as never]

@@ -206,7 +206,7 @@ export async function bundleMember(): Promise<{ readonly program: string } & Asy
     noExternal: [/./],
     shims: true,
     banner: { js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);" },
-    target: 'node20',
+    target: 'node26',
     silent: true,
     esbuildOptions: (options) => {
       options.conditions = ['@dwcp/source', 'import', 'default']

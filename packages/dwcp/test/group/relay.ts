@@ -28,7 +28,7 @@ export async function openRelay(targetPort: number, onPassed: () => void): Promi
         sockets.delete(from)
         to.destroy()
       })
-      from.on('data', (bytes) => {
+      from.on('data', (bytes: Buffer) => {
         passedBytes += bytes.length
         relay.tamper?.(bytes)
         if (!to.write(bytes)) {

@@ -85,7 +85,7 @@ export async function checkUnderFaults(
   const clients = new Clients(fleet, chance)
   const running = clients.run(6)
   const struck: string[] = []
-  for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs || !isEnough(); ) {
+  for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs || !isEnough();) {
     await wait(chance.fraction() * 1000)
     struck.push(await cause(clients))
   }

@@ -5,7 +5,6 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test } from 'vitest'
 import type { DwcpNode, NodeOptions } from '../../src/index.ts'
@@ -47,7 +46,7 @@ function start(nodes: TestNodes, id: string, options: Partial<NodeOptions> = {})
 }
 
 async function carry(from: DwcpNode, to: string, signal?: AbortSignal): Promise<LibvirtSockets & { report: Promise<LibvirtReport> }> {
-  const ready = new Deferred<LibvirtSockets>()
+  const ready = Promise.withResolvers<LibvirtSockets>()
   const onEvent = (event: object): unknown => 'sockets' in event && ready.resolve(event.sockets as LibvirtSockets)
   const report = from.operations.call('carry-libvirt', { domain: 'web', to }, { onEvent, signal }) as Promise<LibvirtReport>
   report.catch(ready.reject)
@@ -80,7 +79,7 @@ test('memory and disks arrive, and the way back sends only what has changed', as
       const socket = connect({ path: sockets.disks, allowHalfOpen: true }).end(disk)
       expect((await buffer(socket)).equals(disk)).toBe(true)
     }
-    const arrived = new Deferred<Promise<Buffer>>()
+    const arrived = Promise.withResolvers<Promise<Buffer>>()
     await listenAs(sockets.memory, sockets, (socket) => arrived.resolve(buffer(socket)))
     write(sockets.memory, streamOf(memory))
     const stream = await arrived.promise

@@ -1,6 +1,5 @@
 // Workloads that outlive their node. A map stands for each host.
 import { join } from 'node:path'
-import { Deferred } from '@dwcp/base'
 import { createHostingMemoryDriver, eventually, type MemoryWorkload } from '@dwcp/compliance'
 import { type OwnershipRecord, openJournal } from '@dwcp/migration'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -139,7 +138,7 @@ describe.each<[string, object]>([['without a group', {}], ...(isWhole ? [['in a 
         const [from, to] = hosts.copies()[0] === 'a runs' ? (['a', 'b'] as const) : (['b', 'a'] as const)
         const closing = isSource ? from : to
         await acquainted(nodes.a, nodes.b)
-        const reached = new Deferred()
+        const reached = Promise.withResolvers<void>()
         const onProgress = (now: MigrationProgress): void => {
           if (now.phase === phase) reached.resolve(void nodes[closing].close())
         }

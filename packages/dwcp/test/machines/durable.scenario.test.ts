@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
 import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import type { DurableOptions } from '../../src/index.ts'
@@ -161,7 +160,7 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
       const victim = dies === 'source' ? a : target
       await write(a, 1, '0 4k')
       await answer(a)
-      const died = new Deferred()
+      const died = Promise.withResolvers<void>()
       const thenDie = async <T>(work: Promise<T>): Promise<T> => {
         const result = await work
         setCut(victim, true)

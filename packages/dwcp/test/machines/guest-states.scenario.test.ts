@@ -173,7 +173,14 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     const a = await openSite('a')
     await a.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'shop/vm' })
     try {
-      const orders = { pause: {}, resume: {}, reboot: { timeoutMs: 0 }, 'power-button': {}, 'console.read': {}, 'console.type': { data: '' } }
+      const orders = {
+        pause: {},
+        resume: {},
+        reboot: { timeoutMs: 0 },
+        'power-button': {},
+        'console.read': {},
+        'console.type': { data: '' },
+      }
       for (const [name, args] of Object.entries(orders)) {
         const call = (caller: object) => a.node.operations.call(name, { workload: 'shop/vm', ...args }, caller)
         await expect(call({ role: 'caller' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })

@@ -4,7 +4,6 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
 import type { StateChunk } from '@dwcp/interface'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { answer, durableOn, openTrio, SOON, whole } from './kept-sites.ts'
@@ -25,8 +24,8 @@ async function start(replicas = 1) {
 }
 
 /** Holds back the batch with the mark of the move. The marks of an owner begin with zeros. */
-function holdMark(keeper: Site): Deferred {
-  const released = new Deferred()
+function holdMark(keeper: Site): PromiseWithResolvers<void> {
+  const released = Promise.withResolvers<void>()
   keeper.hooks.wrapCopy = (copy) => ({
     async append(records) {
       if (/xxh3-128:(?!0{8})/.test(Buffer.from(records[0]?.data ?? []).toString('latin1'))) await released.promise
@@ -38,8 +37,8 @@ function holdMark(keeper: Site): Deferred {
 }
 
 function watchImport(target: Site): { readonly lastChunk: Promise<void>; readonly ended: Promise<void> } {
-  const lastChunk = new Deferred()
-  const ended = new Deferred()
+  const lastChunk = Promise.withResolvers<void>()
+  const ended = Promise.withResolvers<void>()
   async function* watched(chunks: AsyncIterable<StateChunk>) {
     for await (const chunk of chunks) {
       if (chunk.kind === 'final') lastChunk.resolve()
@@ -93,8 +92,8 @@ describe.skipIf(host.problem !== undefined)('in the pause of a durable machine',
 
   test('the guest runs and its former owner catches up before the activation, but nothing goes out', async () => {
     const { move, owner, replica } = await start()
-    const released = new Deferred()
-    const caughtUp = new Deferred()
+    const released = Promise.withResolvers<void>()
+    const caughtUp = Promise.withResolvers<void>()
     onTestFinished(() => released.resolve())
     const { ownership } = replica.node
     const activate = ownership.activate.bind(ownership)
@@ -128,7 +127,7 @@ describe.skipIf(host.problem !== undefined)('in the pause of a durable machine',
   test('the first answers do not wait for the filter that watches trims', async () => {
     const { move, owner, replica } = await start()
     const nodes = async () => JSON.stringify(await replica.monitor('query-named-block-nodes', { flat: true }))
-    const seen = new Deferred<string>()
+    const seen = Promise.withResolvers<string>()
     owner.hooks.wrapCopy = (copy) => ({
       checkpoint: (...all) =>
         nodes()
@@ -143,7 +142,7 @@ describe.skipIf(host.problem !== undefined)('in the pause of a durable machine',
 
   test.each(['verification', 'move back'])('a %s that is ordered at once waits for the former owner', async (order) => {
     const { move, owner, replica } = await start()
-    const released = new Deferred()
+    const released = Promise.withResolvers<void>()
     owner.hooks.wrapCopy = (copy) => ({ checkpoint: (...all) => released.promise.then(() => copy.checkpoint(...all)) })
     await move()
     const { node } = replica

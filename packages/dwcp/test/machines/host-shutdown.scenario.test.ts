@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Deferred } from '@dwcp/base'
 import { politeArgs, politeFirmware } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import type { DrainOptions, DrainReport } from '../../src/index.ts'
@@ -33,7 +32,7 @@ async function running(durable: false | { readonly replicas: number }): Promise<
 
 /** Lets no move to these sites end. @returns the site that the first one has reached */
 function holdMoves(...sites: readonly Site[]): Promise<Site> {
-  const reached = new Deferred<Site>()
+  const reached = Promise.withResolvers<Site>()
   for (const site of sites)
     site.hooks.wrap = (target) => ({
       import: (chunks) =>

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred, messageOf } from '@dwcp/base'
+import { messageOf } from '@dwcp/base'
 import * as hde from '@dwcp/hde'
 import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test, vi } from 'vitest'
@@ -67,7 +67,7 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
 
   test('arrives through the session if its target takes too long to read a baseline', async () => {
     const { createCodec } = hde
-    const read = new Deferred<undefined>()
+    const read = Promise.withResolvers<undefined>()
     const takeBaseline = vi.fn<() => Promise<undefined>>(() => read.promise)
     const baselines = () => [`xxh3-128:${'0'.repeat(32)}` as const]
     using _codec = vi.spyOn(hde, 'createCodec').mockImplementation((options) => ({ ...createCodec(options), baselines, takeBaseline }))
@@ -99,7 +99,7 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
   test('is offered only to a target that has started, although all of it waits in the lanes', async () => {
     const [a, b] = await running('plaintext')
     await a.monitor('stop')
-    const started = new Deferred()
+    const started = Promise.withResolvers<void>()
     b.hooks.wrap = (target) => ({ prepare: (manifest, onLikely) => target.prepare(manifest, onLikely).then(() => started.promise) })
     const phases: string[] = []
     const moving = a.node.migrate('vm', b.node.address, { onProgress: ({ phase }) => phases.push(phase) })
@@ -126,7 +126,7 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
 
   test.each(['SIGCONT', 'SIGKILL'] as const)("runs on while its target's QEMU hangs, until that gets a %s", async (signal) => {
     const [a, b] = await running('plaintext')
-    const hung = new Deferred<number>()
+    const hung = Promise.withResolvers<number>()
     b.hooks.wrap = (target) => ({
       async sync() {
         const pid = await b.pid()

@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
 import type { StateChunk } from '@dwcp/interface'
 import { describe, expect, test } from 'vitest'
 import type { NodeOptions, StandbyStatus } from '../../src/index.ts'
@@ -192,7 +191,7 @@ describe.skipIf(host.problem !== undefined)('a prepared move', { timeout: 120_00
   test('is adopted while its first round is under way, and can be cancelled then', async () => {
     const { a, b, prepare } = await openPair()
     for (const isCancelled of [true, false]) {
-      const released = new Deferred()
+      const released = Promise.withResolvers<void>()
       const abort = new AbortController()
       let moving: ReturnType<Site['node']['migrate']> | undefined
       const onProgress = () => void (moving ??= a.node.migrate('vm', 'b', { ...PATIENT, signal: abort.signal }))

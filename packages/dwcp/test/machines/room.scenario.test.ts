@@ -3,7 +3,6 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { readdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { Deferred } from '@dwcp/base'
 import { createQemuDriver } from '@dwcp/migration/qemu'
 import { expect, test } from 'vitest'
 import { start, stop, twoSites } from './off-sites.ts'
@@ -30,8 +29,8 @@ test.for(['off', 'running'])('a machine that arrives %s keeps its room from all 
     return target?.archives?.restore('restored', [bytes], { replaces: [], signal })
   }
 
-  const prepared = new Deferred()
-  const goOn = new Deferred()
+  const prepared = Promise.withResolvers<void>()
+  const goOn = Promise.withResolvers<void>()
   b.hooks.wrap = (first) => ({
     async prepare(...values) {
       b.hooks.wrap = () => ({})

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { cp, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import { machineDirectory } from '@dwcp/migration/qemu'
 import { reservePort } from '@dwcp/sim'
@@ -169,8 +168,8 @@ test('snapshots go to no node that may not have their machine, and rest while th
   await expect.poll(whyStays, SOON).toContain('may not be on b: b knows a rule')
   expect(existsSync(folderOf(b))).toBe(false)
 
-  const reached = new Deferred()
-  const released = new Deferred()
+  const reached = Promise.withResolvers<void>()
+  const released = Promise.withResolvers<void>()
   c.hooks.wrap = () => ({
     async prepare() {
       reached.resolve()

@@ -99,7 +99,12 @@ export async function openSite(
   await define(definition)
   const hooks: Site['hooks'] = {}
   const start = () => {
-    const plain = createQemuDriver({ definitions, directory: machines, allow: options?.allowFetch, baselineSpaceBytes: options?.baselineStoreBytes })
+    const plain = createQemuDriver({
+      definitions,
+      directory: machines,
+      allow: options?.allowFetch,
+      baselineSpaceBytes: options?.baselineStoreBytes,
+    })
     const durability = plain.durability as Durability
     const wrapped = (target: HostingTarget) => overriding(target, hooks.wrap?.(target))
     const driver: HostingDriver = {

@@ -2,7 +2,6 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { Deferred } from '@dwcp/base'
 import { buildProgram } from '@dwcp/program'
 import { expect, expectTypeOf, onTestFinished, test } from 'vitest'
 import { type DwcpNode, type EffectContext, loadWorkload, type Remote, type RemoteFeed } from '../../src/index.ts'
@@ -273,7 +272,7 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
 
 test('the functions of the application get and give values, take turns, and end in time', async () => {
   const contexts: EffectContext[] = []
-  const gate = new Deferred()
+  const gate = Promise.withResolvers<void>()
   async function ask(this: EffectContext, question: unknown): Promise<unknown> {
     contexts.push(this)
     if (question === 'fail') throw new TypeError('no way')

@@ -1,6 +1,5 @@
 // DWCP_FULL_SHARD_STEPS is the number of random steps at the limit. DWCP_SEED draws the same steps again.
 import { randomBytes } from 'node:crypto'
-import { Deferred } from '@dwcp/base'
 import type { DurableWorkload } from '@dwcp/migration/durable'
 import { decodePiece, decodeResult, encodeBodyRead, encodeCall, encodeEnv, encodeHttpRequest, streamOf } from '@dwcp/program/wire'
 import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
@@ -66,7 +65,7 @@ test(
   'timers, results, readers and responses of any size go on in a full shard, and results beyond their share wait for room',
   LONG,
   async () => {
-    const loaded = new Deferred()
+    const loaded = Promise.withResolvers<void>()
     const node = await openStage().node('a', {
       wasm,
       effectTimeoutMs: LONG.timeout,

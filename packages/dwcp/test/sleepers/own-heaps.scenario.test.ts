@@ -1,4 +1,3 @@
-import { Deferred } from '@dwcp/base'
 import { moduleTraits } from '@dwcp/migration'
 import { expect, test } from 'vitest'
 import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/testing.ts'
@@ -13,7 +12,7 @@ const named = async (rooms: TestProgram<Room>): Promise<string[]> => (await room
 const join = (rooms: TestProgram<Room>, object: string, name: string) => rooms.connect<Guest>('join', { object, headers: { name } })
 
 test('closures, module variables, timers, waiting calls and effects go on after sleep', async () => {
-  const paid = new Deferred<string>()
+  const paid = Promise.withResolvers<string>()
   const rooms = await open({ effects: { charge: () => paid.promise }, env: { CURRENCY: 'EUR' } })
   const ann = rooms.object('ann')
   const odd = rooms.object('ä "\\ \ud800 😀')
@@ -156,8 +155,8 @@ test('an upgrade fails if none of three named objects can be carried', async () 
 })
 
 test('after 10 s an upgrade ends waiting calls, loops of effects and what the newest class lets it interrupt', async () => {
-  const charges: Deferred<string>[] = []
-  const rooms = await open({ effects: { charge: () => charges[charges.push(new Deferred()) - 1]?.promise } })
+  const charges: PromiseWithResolvers<string>[] = []
+  const rooms = await open({ effects: { charge: () => charges[charges.push(Promise.withResolvers()) - 1]?.promise } })
   const door = rooms.object('door')
   const loop = rooms.object('loop')
   const poll = rooms.object('poll')
@@ -213,7 +212,7 @@ test('a class with a shared heap is upgraded to one that sleeps, with its object
 })
 
 test('the calls of a socket wait in their order while its object ends its work, also through a crash, and find the new code', async () => {
-  const paid = new Deferred<string>()
+  const paid = Promise.withResolvers<string>()
   const rooms = await open({ effects: { charge: () => paid.promise } })
   const eva = await join(rooms, 'ann', 'eva')
   const paying = rooms.object('ann').pay(1)

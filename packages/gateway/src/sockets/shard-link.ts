@@ -155,7 +155,7 @@ export class ShardLink {
   }
 
   async #poll(): Promise<void> {
-    for (let next = 0; this.#sockets.size + this.#queue.length > 0; ) {
+    for (let next = 0; this.#sockets.size + this.#queue.length > 0;) {
       const answer = await this.#ask(['poll', this.#id, next])
       if (answer === null) break
       const [first = next, notices = []]: [number?, SocketNotice[]?] = Array.isArray(answer) ? Object(answer) : []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MethodChooser } from './chooser.ts'
 import { Correction } from './correction.ts'
@@ -83,10 +83,10 @@ describe('a chooser', () => {
     }
   })
 
-  test('never chooses what is not allowed', () => {
+  test('never chooses what is not allowed', async () => {
     const allowed = fc.uniqueArray(fc.constantFrom(RAW, ZSTD, SLOW), { minLength: 1 })
     const rate = fc.double({ min: 1e3, max: 1e11, noNaN: true })
-    fc.assert(
+    await fc.assert(
       fc.property(allowed, rate, fc.boolean(), (methods, bytesPerSecond, mayExplore) => {
         const chooser = new MethodChooser(model, { explorationRatio: 0.5 })
         for (let turn = 0; turn < 40; turn += 1) {
@@ -178,9 +178,9 @@ describe('a correction', () => {
     expect(correction.factorsAt(place(0))(0)).toEqual({ time: 1, bytes: 1 })
   })
 
-  test('is bounded whatever it is told', () => {
+  test('is bounded whatever it is told', async () => {
     const ratio = fc.double({ min: 0, max: Number.POSITIVE_INFINITY })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(ratio, ratio), { maxLength: 80 }), (told) => {
         const correction = new Correction(['zstd'])
         for (const [time, bytes] of told) correction.learn(0, place(0), { time, bytes })

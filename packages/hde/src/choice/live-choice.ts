@@ -34,8 +34,6 @@ export interface ChoiceStats {
 
 /** The pages that an encoder needs a method for, and the conditions. */
 interface Batch extends Required<Pick<Question, 'bytesPerSecond' | 'hasOld' | 'payloadBytes' | 'sharedMs'>> {
-  /** Whether this host can compress with zstd. */
-  readonly zstd: boolean
   /** Returns some of the pages. It is called only if examining them is worth the time. */
   readonly sample: (mostPages: number) => PagesSample
 }
@@ -66,9 +64,9 @@ export class LiveChoice {
   }
 
   /** Chooses a method, has the pages packed with it, and learns from what that cost. */
-  async pack({ zstd, sample, ...batch }: Batch, packWith: (method: PageMethod) => Promise<PackedPages>): Promise<PackedPages> {
+  async pack({ sample, ...batch }: Batch, packWith: (method: PageMethod) => Promise<PackedPages>): Promise<PackedPages> {
     this.#lastBytesPerSecond = batch.bytesPerSecond
-    const question = { ...batch, allowed: allowedMethods(batch.hasOld, zstd), mayExplore: !this.#isLastRound }
+    const question = { ...batch, allowed: allowedMethods(batch.hasOld, true), mayExplore: !this.#isLastRound }
     const pages = pagesWorthSampling(batch.payloadBytes, this.#chooser.roughMs({ ...question, sharedMs: 0 }))
     const choice = this.#chooser.choose(pages === 0 ? question : { ...question, features: this.#sampler.of(sample(pages)) })
     const method = PAGE_METHODS[choice.method]

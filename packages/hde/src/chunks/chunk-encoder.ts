@@ -149,10 +149,10 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
         await whole?.update(bytes, signal)
         const before = gaps.before(group)
         const after = group.map((span) => gaps.after(span))
-        const context = kernels.zstdPrefix ? await readSpans(source, contextOf(group, before, after)) : new Uint8Array()
+        const context = await readSpans(source, contextOf(group, before, after))
         const last = group.at(-1)
         const continues = last !== undefined && gaps.after(last) === 0 && last.offset + last.lengthBytes < source.lengthBytes
-        const packed = await packStream(kernels, bytes, context, level)
+        const packed = await packStream(bytes, context, level)
         yield writeGroup({ lengths: group.map(({ lengthBytes }) => lengthBytes), continues, packed })
       }
       const digest = whole?.digest() ?? Buffer.from(have?.digest.split(':')[1] ?? '', 'hex')

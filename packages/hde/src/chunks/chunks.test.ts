@@ -1,5 +1,5 @@
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { codeOf, noise, prose } from '../../test/support.ts'
 import {
@@ -66,7 +66,7 @@ test('any edits of any versions come back whole', async () => {
   const base = prose(7, 100_000)
   const edit = fc.record({ at: fc.nat(99_999), remove: fc.nat(3000), insert: fc.nat(3000), seed: fc.nat() })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(edit, { maxLength: 6 }),
       fc.constantFrom('content', 'pages'),
       fc.constantFrom('blake3', 'xxh3-128'),

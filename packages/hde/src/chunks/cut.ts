@@ -27,7 +27,7 @@ export async function* segmentsOf(
   const options = { ...MODE_SIZES[mode], digest, ...(signal && { signal }) }
   const source = isUint8Array(object) ? bytesBase(object) : object
   if (!isStream(source)) {
-    for (let at = 0; at < source.lengthBytes; ) {
+    for (let at = 0; at < source.lengthBytes;) {
       const bytes = await source.read(at, Math.min(SEGMENT_BYTES, source.lengthBytes - at))
       const segment = await cut(bytes, { ...options, isLast: at + bytes.length === source.lengthBytes })
       yield segment
@@ -76,7 +76,7 @@ export async function* piecesOf(
 ): AsyncGenerator<readonly CutChunk[], void, undefined> {
   const end = offset + lengthBytes
   const digest = 'xxh3-128'
-  for (let at = offset; at < end; ) {
+  for (let at = offset; at < end;) {
     const bytes = await source.read(at, Math.min(PIECES_AT_ONCE_BYTES, end - at))
     const isLast = at + bytes.length === end
     const segment = await cut(bytes, { ...PIECE_SIZES, digest, isLast, ...(signal && { signal }) })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { codeOf, noise } from '../../test/support.ts'
 import { type BaselineStore, type ChunkDecoder, createChunkDecoder, createMemoryStore } from '../index.ts'
@@ -120,10 +120,10 @@ test('a group that refers to more than it may have itself is refused before that
   expect(await decode(count * PAGE_BYTES)).toBe('ERR_HDE_CORRUPT')
 })
 
-test('groups hold all that is missing, in order, with no more around them than they may have themselves', () => {
+test('groups hold all that is missing, in order, with no more around them than they may have themselves', async () => {
   const lengths = fc.array(fc.tuple(fc.integer({ min: 1, max: 30_000 }), fc.integer({ min: 1, max: 3_000 })), { maxLength: 3_000 })
   const few = fc.array(fc.tuple(fc.integer({ min: 1, max: 1 << 25 }), fc.integer({ min: 1, max: 6 << 20 })), { maxLength: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(lengths, few), (list) => {
       const missing: Span[] = []
       let at = 0

@@ -38,7 +38,7 @@ export function* groupsOf(missing: readonly Span[]): Generator<readonly Span[], 
       group = []
       ;[room, contextRoom] = [GROUP_BYTES, MAX_BETWEEN_BYTES]
     }
-    for (let at = 0; at < lengthBytes; ) {
+    for (let at = 0; at < lengthBytes;) {
       const taken = Math.min(room, lengthBytes - at)
       group.push({ offset: offset + at, lengthBytes: taken })
       at += taken

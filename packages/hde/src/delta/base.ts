@@ -114,7 +114,7 @@ async function readExactly(file: FileHandle, path: string, offset: number, lengt
   checkLength('offset', offset)
   checkLength('lengthBytes', lengthBytes)
   const bytes = allocateBytes(lengthBytes)
-  for (let done = 0; done < lengthBytes; ) {
+  for (let done = 0; done < lengthBytes;) {
     const { bytesRead } = await file.read(bytes, done, Math.min(READ_BYTES, lengthBytes - done), offset + done)
     if (bytesRead === 0) throw new RangeError(`${path} has become shorter while it was read: ${offset + done} bytes are left`)
     done += bytesRead
@@ -184,7 +184,7 @@ export function chunkedBase<Chunk extends { readonly lengthBytes: number }>(
       const end = offset + wantedBytes
       if (offset < 0 || end > lengthBytes) throw new RangeError(`bytes ${offset} to ${end} of a baseline of ${lengthBytes}`)
       const joined = Buffer.allocUnsafeSlow(wantedBytes)
-      for (let index = partAt(starts, offset); index < chunks.length && (starts[index] ?? 0) < end; ) {
+      for (let index = partAt(starts, offset); index < chunks.length && (starts[index] ?? 0) < end;) {
         const first = index
         const from = starts[first] ?? 0
         do index += 1

@@ -17,13 +17,13 @@ describe('the reference of literals', () => {
     for (let at = 0; at < editedBytes; at += 12) newer[at] = (older[at] ?? 0) ^ 1
     const place = { lengthBytes: newer.length, windowOffset: 0, windowBytes: older.length, position: 0 }
     const encoded = await encodeBlock(kernels, newer, older, place, LEVELS[level])
-    const alone = await encodeBlock({ ...kernels, zstdPrefix: false }, newer, older, place, LEVELS[level])
+    const alone = await encodeBlock(kernels, newer, older, place, { ...LEVELS[level], referenceBytes: 0 })
     expect(encoded.literalBytes).toBeGreaterThan(editedBytes / 2)
     return encoded.wireBytes < alone.wireBytes
   }
 
   test('is used at level fast where it is short', async () => {
-    expect(await isUsed('fast', 100_000)).toBe(kernels.zstdPrefix)
+    expect(await isUsed('fast', 100_000)).toBe(true)
   })
 
   test('is not worth its time at level fast where it is long', async () => {
@@ -31,6 +31,6 @@ describe('the reference of literals', () => {
   })
 
   test('may be long at level balanced', async () => {
-    expect(await isUsed('balanced', 600_000)).toBe(kernels.zstdPrefix)
+    expect(await isUsed('balanced', 600_000)).toBe(true)
   })
 })

@@ -40,7 +40,7 @@ export async function encodeBlock(
   signal?: AbortSignal,
 ): Promise<EncodedBlock> {
   const streams = window.length === 0 ? allLiteral(block) : await matchBlock(block, window, place, effort, signal)
-  const reference = kernels.zstdPrefix ? await buildReference(streams, window, place, effort.referenceBytes) : NOTHING
+  const reference = await buildReference(streams, window, place, effort.referenceBytes)
   const options = { tableLogMax: effort.tableLogMax, ...(signal && { signal }) }
   const searched = literalLevelOf(effort, {
     literalBytes: streams.literals.length,
@@ -48,14 +48,14 @@ export async function encodeBlock(
     blockBytes: block.length,
   })
   // A high level takes very long for literals without any pattern, and saves nothing.
-  const isWorthIt = searched <= PLAIN_LEVEL || reference.length > 0 || (await isCompressible(kernels, streams.literals))
+  const isWorthIt = searched <= PLAIN_LEVEL || reference.length > 0 || (await isCompressible(streams.literals))
   const literalLevel = isWorthIt ? searched : PLAIN_LEVEL
   const [hash, ...packed] = await Promise.all([
     kernels.hash.xxh3_128Async(block),
     ...STREAM_ORDER.map((name) =>
       name === 'literals'
-        ? packStream(kernels, streams.literals, reference, literalLevel, { ...options, lent: streams.literals === block })
-        : packStream(kernels, streams[name], NOTHING, effort.zstdLevel, options),
+        ? packStream(streams.literals, reference, literalLevel, { ...options, lent: streams.literals === block })
+        : packStream(streams[name], NOTHING, effort.zstdLevel, options),
     ),
   ])
   const head = new ByteWriter().u8(KINDS.block).varint(place.lengthBytes).varint(place.windowOffset)
@@ -103,9 +103,9 @@ const SAMPLE_PIECES = 8
 const SAMPLE_PIECE_BYTES = 32 * 1024
 
 /** Tells whether samples at even distances compress. Short literals are not sampled, and the answer is yes. */
-async function isCompressible(kernels: DeltaKernels, literals: Uint8Array): Promise<boolean> {
+async function isCompressible(literals: Uint8Array): Promise<boolean> {
   const step = Math.floor(literals.length / SAMPLE_PIECES)
-  if (step <= SAMPLE_PIECE_BYTES || !kernels.zstdEncodes) return true
+  if (step <= SAMPLE_PIECE_BYTES) return true
   const pieces = Array.from({ length: SAMPLE_PIECES }, (_, piece) => literals.subarray(piece * step, piece * step + SAMPLE_PIECE_BYTES))
   const sample = Buffer.concat(pieces)
   return (await zstdCompress(sample, { level: 1 })).length < sample.length * 0.98

@@ -24,7 +24,7 @@ export async function* blocksOf(
   let length = 0
   for await (const part of object) {
     checkBytes('each part of the stream', part)
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const taken = part.subarray(at, at + blockBytes - length)
       if (length + taken.length > block.length) block = growBuffer(block.subarray(0, length), length + taken.length, blockBytes)
       block.set(taken, length)

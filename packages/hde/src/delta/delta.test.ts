@@ -7,7 +7,7 @@ import { isDwcpError } from '@dwcp/interface'
 import { codecBackend } from '@dwcp/native-rdma/codec'
 import { deltaBackend } from '@dwcp/native-rdma/delta'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { codeOf, noise } from '../../test/support.ts'
 import {
@@ -190,7 +190,7 @@ test('mutated streams give an error of this package, never other bytes', async (
   const mutants = IS_WHOLE ? 1_500 : 450
   let refused = 0
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ at: fc.nat(stream.length - 1), value: fc.nat(255) }), { minLength: 1, maxLength: 4 }),
       async (changes) => {
         const mutated = Buffer.from(stream)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { LEVELS, literalLevelOf } from './levels.ts'
 
@@ -12,8 +12,8 @@ describe('the level of literals', () => {
     expect(literalLevelOf(LEVELS.small, { literalBytes: 64 * MIB, referenceBytes: 0, blockBytes: 64 * MIB })).toBe(12)
   })
 
-  test('keeps the search trees from references that would take them long without a look at whether to stop', () => {
-    fc.assert(
+  test('keeps the search trees from references that would take them long without a look at whether to stop', async () => {
+    await fc.assert(
       fc.property(fc.nat(128 * MIB), fc.integer({ min: MIB + 1, max: 256 * MIB }), (literalBytes, referenceBytes) => {
         const level = literalLevelOf(LEVELS.small, { literalBytes, referenceBytes, blockBytes: 128 * MIB })
         expect(level).toBe(referenceBytes <= 16 * MIB ? 12 : 8)

@@ -69,9 +69,9 @@ async function* encodeSegment(
     let begin = [framed(head.finish(), [])]
     let sequence = 0
     let literalsBefore = 0
-    for (let at = offset; at < end; ) {
+    for (let at = offset; at < end;) {
       const bytes = await object.read(at, Math.min(LISTED_BYTES, end - at))
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         signal?.throwIfAborted()
         const rest = bytes.subarray(done)
         const first = (at + done - offset) / PAGE_BYTES

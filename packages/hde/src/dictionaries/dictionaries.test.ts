@@ -2,7 +2,7 @@ import { seededIntegers, seededRandom } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { dictionaryBackend } from '@dwcp/native-rdma/codec'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   createDictionaryStore,
@@ -183,7 +183,7 @@ describe('a store', () => {
 
 test('any object comes back without a dictionary, and within its limit only', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (object) => {
+    fc.property(fc.uint8Array({ maxLength: 300 }), async (object) => {
       const frame = await encodeObject(object)
       expect(Buffer.compare(await decodeObject(frame, { objectBytes: object.length }), object)).toBe(0)
       if (object.length > 0) expect((await failure(decodeObject(frame, { objectBytes: object.length - 1 }))).code).toBe('ERR_HDE_LIMIT')

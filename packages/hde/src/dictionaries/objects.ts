@@ -1,14 +1,6 @@
 import { ByteWriter, checkBytes, checkString, withMethods } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
-import {
-  dictionaryBackend,
-  lz4Compress,
-  lz4Decompress,
-  zstdCompress,
-  zstdCompressWith,
-  zstdDecompress,
-  zstdDecompressWith,
-} from '@dwcp/native-rdma/codec'
+import { lz4Decompress, zstdCompress, zstdCompressWith, zstdDecompress, zstdDecompressWith } from '@dwcp/native-rdma/codec'
 import { checkLimit, checkOptions } from '../arguments.js'
 import { corrupt, limitExceeded, unsupportedVersion } from '../errors.js'
 import { deltaKernelsOnce } from '../kernels.js'
@@ -84,15 +76,14 @@ const ZSTD_MAGIC = Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd)
 
 /** Encodes an object with the dictionary, with a codec alone, or raw, whichever is shortest. */
 export async function packObject(object: Uint8Array, dictionary: Uint8Array | undefined, signal?: AbortSignal): Promise<Uint8Array> {
-  const { hash, zstdEncodes } = await deltaKernelsOnce()
-  let packed = await packAlone(object, zstdEncodes, signal)
-  if (dictionary !== undefined && dictionaryBackend().canEncode) {
+  const { hash } = await deltaKernelsOnce()
+  let packed = await packAlone(object, signal)
+  if (dictionary !== undefined) {
     const zstd = await zstdCompressWith(object, dictionary, { level: ZSTD_LEVEL })
     const bytes = Buffer.concat([nameOfDigest(digestOf(dictionary)), zstd.subarray(ZSTD_MAGIC.length)])
     if (bytes.length < packed.bytes.length) packed = { method: METHODS.dictionary, bytes }
   }
   const head = new ByteWriter().u8((VERSION << VERSION_SHIFT) | packed.method)
-  if (packed.method === METHODS.lz4) head.varint(object.length)
   return new Uint8Array(Buffer.concat([head.finish(), packed.bytes, hash.xxh3_128(object).subarray(0, CHECK_BYTES)]))
 }
 
@@ -101,11 +92,9 @@ export function namesDictionary([first = 0]: Uint8Array): boolean {
   return (first & 0x0f) === METHODS.dictionary
 }
 
-async function packAlone(object: Uint8Array, zstdEncodes: boolean, signal?: AbortSignal): Promise<Packed> {
+async function packAlone(object: Uint8Array, signal?: AbortSignal): Promise<Packed> {
   const options = { level: ZSTD_LEVEL, ...(signal && { signal }) }
-  const packed = zstdEncodes
-    ? { method: METHODS.zstd, bytes: (await zstdCompress(object, options)).subarray(ZSTD_MAGIC.length) }
-    : { method: METHODS.lz4, bytes: await lz4Compress(object) }
+  const packed = { method: METHODS.zstd, bytes: (await zstdCompress(object, options)).subarray(ZSTD_MAGIC.length) }
   return packed.bytes.length < object.length ? packed : { method: METHODS.raw, bytes: object }
 }
 

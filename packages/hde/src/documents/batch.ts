@@ -53,7 +53,7 @@ export async function encodeBatch<Document>(
   const columns = coder.finish()
   const { bytes, partBytes } = payload.finish()
   const known = formers.some((former) => former !== undefined) ? form.canonical(formers) : undefined
-  const packed = bytes.length > 0 ? await packPayload(kernels, bytes, referenceOf(known, loaded)) : undefined
+  const packed = bytes.length > 0 ? await packPayload(bytes, referenceOf(known, loaded)) : undefined
   signal?.throwIfAborted()
   const hasFormers = known === undefined ? 0 : FLAGS.formers
   const hasGroup = groupBy === undefined ? 0 : FLAGS.group
@@ -68,10 +68,10 @@ export async function encodeBatch<Document>(
   return new Uint8Array(Buffer.concat(parts))
 }
 
-async function packPayload(kernels: DeltaKernels, bytes: Uint8Array, reference: Uint8Array): Promise<Packed> {
-  const plain = await packStream(kernels, bytes, NOTHING, ZSTD_LEVEL)
-  if (reference.length === 0 || bytes.length < REFERENCED_BYTES || !kernels.zstdPrefix) return plain
-  const referenced = await packStream(kernels, bytes, reference, ZSTD_LEVEL)
+async function packPayload(bytes: Uint8Array, reference: Uint8Array): Promise<Packed> {
+  const plain = await packStream(bytes, NOTHING, ZSTD_LEVEL)
+  if (reference.length === 0 || bytes.length < REFERENCED_BYTES) return plain
+  const referenced = await packStream(bytes, reference, ZSTD_LEVEL)
   return referenced.bytes.length < plain.bytes.length ? referenced : plain
 }
 

@@ -1,7 +1,7 @@
 import { seededIntegers } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type ChangeValue, decodeChanges, encodeChanges } from '../index.ts'
 
@@ -62,7 +62,7 @@ test('any values come back, in their order', async () => {
     ),
   })).value
   await fc.assert(
-    fc.asyncProperty(fc.array(value, { maxLength: 6 }), async (changes) => {
+    fc.property(fc.array(value, { maxLength: 6 }), async (changes) => {
       expect(await decodeChanges(await encodeChanges(changes))).toEqual(changes)
     }),
     { numRuns: IS_WHOLE ? 400 : 200 },

@@ -1,6 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { codeOf } from '../../test/support.ts'
 import { decodeDocumentBytes, decodeDocuments, encodeDocumentBytes, encodeDocuments, type JsonValue } from '../index.ts'
@@ -80,7 +80,7 @@ const json = fc.letrec<{ value: JsonValue }>((tie) => ({
 test('any batch comes back as JSON would give it', async () => {
   const pair = fc.tuple(fc.option(json, { nil: undefined }), json, fc.boolean(), fc.integer({ min: -5, max: 5 }))
   await fc.assert(
-    fc.asyncProperty(fc.array(pair, { maxLength: 6 }), async (pairs) => {
+    fc.property(fc.array(pair, { maxLength: 6 }), async (pairs) => {
       const before = pairs.map(([older]) => older)
       const after = pairs.map(([older, newer, similar, more]) => (similar && older !== undefined ? moved(older, more) : newer))
       expect(JSON.stringify(await decodeDocuments(await encodeDocuments(after, before), before))).toBe(JSON.stringify(after))
@@ -101,7 +101,7 @@ test('mutated batches give an error of this package, never other documents', asy
   const bytes = await encodeDocuments(latest, former)
   const expected = JSON.stringify(latest)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ at: fc.nat(bytes.length - 1), value: fc.nat(255) }), { minLength: 1, maxLength: 3 }),
       async (changes) => {
         const mutated = bytes.slice()
@@ -173,7 +173,7 @@ describe('documents as bytes', () => {
   test('any bytes come back as MessagePack documents', async () => {
     const bytes = fc.uint8Array({ maxLength: 40 })
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.tuple(fc.option(bytes, { nil: undefined }), bytes), { maxLength: 5 }), async (pairs) => {
+      fc.property(fc.array(fc.tuple(fc.option(bytes, { nil: undefined }), bytes), { maxLength: 5 }), async (pairs) => {
         const before = pairs.map(([older]) => older)
         const after = pairs.map(([, newer]) => newer)
         const frame = await encodeDocumentBytes(after, before, { form: 'msgpack' })

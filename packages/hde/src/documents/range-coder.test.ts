@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { codeInteger, codeSigned, integerOdds } from './integers.ts'
 import { type Coder, RangeReader, RangeWriter } from './range-coder.ts'
@@ -11,8 +11,8 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('signed' as const), value: fc.maxSafeInteger() }),
 )
 
-test('a reader gives what was written', () => {
-  fc.assert(
+test('a reader gives what was written', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
       const run = (coder: Coder): number[] => {
         const flags = new Uint32Array(1)

@@ -61,7 +61,7 @@ export class RangeWriter implements Coder {
   }
 
   bits(value: number, width: number): number {
-    for (let left = width; left > 0; ) {
+    for (let left = width; left > 0;) {
       const chunk = Math.min(left, CHUNK_BITS)
       left -= chunk
       this.#range >>>= chunk
@@ -146,7 +146,7 @@ export class RangeReader implements Coder {
 
   bits(_value: number, width: number): number {
     let value = 0
-    for (let left = width; left > 0; ) {
+    for (let left = width; left > 0;) {
       const chunk = Math.min(left, CHUNK_BITS)
       left -= chunk
       this.#range >>>= chunk

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { joinText, parseTemplate, splitText } from './templates.ts'
 
@@ -11,9 +11,9 @@ test.each([
   expect(splitText(text, padded)).toEqual({ template, tokens })
 })
 
-test('any text comes back', () => {
+test('any text comes back', async () => {
   const part = fc.oneof(fc.string(), fc.constantFrom('%', '%d', '%5d', '00', '0', 'x', 'deadbeef', '0123456789abcdef', '9'.repeat(20)))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 8 }), fc.boolean(), (parts, padded) => {
       const text = parts.join('')
       const { template, tokens } = splitText(text, padded)

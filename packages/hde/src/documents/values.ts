@@ -4,14 +4,7 @@ import { ArrayNode, Float, MapNode, type Node } from './tree.js'
 
 /** A value in a change: any JSON value, any number, an integer of up to 64 bits, or bytes. @public */
 export type ChangeValue =
-  | null
-  | boolean
-  | number
-  | string
-  | bigint
-  | Uint8Array
-  | readonly ChangeValue[]
-  | { readonly [key: string]: ChangeValue }
+  null | boolean | number | string | bigint | Uint8Array | readonly ChangeValue[] | { readonly [key: string]: ChangeValue }
 
 const MIN_WIDE = -(2n ** 63n)
 const MAX_WIDE = 2n ** 64n - 1n

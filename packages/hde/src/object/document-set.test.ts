@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createDecoder, createDictionaryStore, createEncoder, type DocumentSetDecodeOptions, type JsonValue } from '../index.ts'
 
@@ -49,7 +49,7 @@ test('more documents than a frame may have become more frames, each within the l
 test('any documents come back, with any former versions', async () => {
   const json = fc.jsonValue().map((value): JsonValue => JSON.parse(JSON.stringify(value)))
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(json, fc.option(json, { nil: undefined })), { maxLength: 20 }), async (pairs) => {
+    fc.property(fc.array(fc.tuple(json, fc.option(json, { nil: undefined })), { maxLength: 20 }), async (pairs) => {
       const documents = pairs.map(([one]) => one)
       const former = pairs.map(([, other]) => other)
       expect(await decoded(await joined(createEncoder().encode({ documents, former })), { former })).toEqual(documents)

@@ -46,7 +46,7 @@ export async function* encodeDocumentSet(
   const head = new ByteWriter().u8(KINDS.head).u8(VERSION).varint(documents.length)
   yield new Uint8Array(Buffer.concat([DOCUMENTS_MAGIC, framed(head.finish(), [])]))
   let most = Math.min(BATCH_DOCUMENTS, limit)
-  for (let at = 0; at < documents.length; ) {
+  for (let at = 0; at < documents.length;) {
     const { batch, count } = await encodeWithinLimits(documents.slice(at, at + most), former?.slice(at, at + most), options)
     counted(Buffer.byteLength(JSON.stringify(documents.slice(at, at + count))))
     checks.update(batch.subarray(-CHECK_BYTES))
@@ -90,7 +90,7 @@ export async function* decodeDocumentSet(
     const text = `${total} documents were sent, but there are ${former.length} former versions here: have them sent without these`
     throw new DwcpError<HdeErrorCode>('ERR_HDE_BASELINE_MISSING', text, { details: { documents: total, former: former.length } })
   }
-  for (let at = 0; at < total; ) {
+  for (let at = 0; at < total;) {
     const reader = await source.fields()
     if (reader.u8() !== KINDS.batch) throw corrupt('a frame of another kind instead of a batch of documents')
     const count = reader.varint()

@@ -22,7 +22,7 @@ async function joined(parts: AsyncIterable<Uint8Array>): Promise<Buffer> {
 /** Yields the bytes in pieces like those of a socket: first of one to nine bytes, then longer ones. */
 async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array, void, undefined> {
   const next = seeded(bytes.length)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = at < 100 ? 1 + (next() % 9) : 10_000
     yield bytes.subarray(at, at + length)
     at += length

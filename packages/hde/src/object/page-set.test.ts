@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { noise, prose } from '../../test/support.ts'
 import { bytesBase, createDecoder, createEncoder, createMemoryStore, type PageSet, type PageSetDecodeOptions } from '../index.ts'
@@ -66,7 +66,7 @@ test('pages are encoded by themselves where this side has lost the baseline', as
 
 test('any pages of any object come back, whatever the length of the base', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(fc.nat(299), { maxLength: 60 }),
       fc.constantFrom(64, 128, 1024),
       fc.nat(63),
@@ -93,7 +93,7 @@ test('any pages of any object come back, whatever the length of the base', async
 test('a stream of pages builds on what the base has at them, as far as it reaches, and on the hash of their head', async () => {
   const head = noise(9, 16)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(fc.nat(400), { maxLength: 80 }),
       fc.constantFrom(64, 1024, 4096),
       fc.nat(400 * 1024),

@@ -115,7 +115,7 @@ function pagesOf(base: DeltaBase, { pages, pageBytes, lengthBytes }: PageNumbers
       const joined = new Uint8Array(length)
       const end = offset + length
       let reads = 0
-      for (let first = Math.floor(offset / pageBytes); first * pageBytes < end; ) {
+      for (let first = Math.floor(offset / pageBytes); first * pageBytes < end;) {
         const from = startOf(first)
         let next = first + 1
         while (next * pageBytes < end && startOf(next) - startOf(next - 1) <= pageBytes + GAP_BYTES && startOf(next) - from < SPAN_BYTES)

@@ -300,7 +300,5 @@ function checkLimits(limits: DecodeLimits): void {
 
 function logBackends(kernels: Kernels, logger: Logger): Kernels {
   logger.debug({ ...kernels.backends }, 'codecs loaded')
-  if (!kernels.zstdEncodes)
-    logger.warn({ zstd: kernels.backends.zstd }, 'no zstd encoder is available: LZ4 is used instead, and frames are larger')
   return kernels
 }

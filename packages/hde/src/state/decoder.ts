@@ -28,8 +28,7 @@ export interface DecoderParts {
 
 /** The content of a frame: a chunk of state, or the numbers of the pages that were written to a memory. @public */
 export type AppliedChunk =
-  | Exclude<StateChunk, { kind: 'pages' }>
-  | { readonly kind: 'applied'; readonly region: number; readonly pages: Uint32Array }
+  Exclude<StateChunk, { kind: 'pages' }> | { readonly kind: 'applied'; readonly region: number; readonly pages: Uint32Array }
 
 /** The decoder of this package: a {@link Decoder} that can also write pages straight into the workload's memory. @public */
 export interface PageDecoder extends Decoder {

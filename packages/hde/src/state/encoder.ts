@@ -157,7 +157,7 @@ export class StateEncoder implements PageEncoder {
     this.#counters.rawBytes += chunk.pages.length * pageBytes
     if (chunk.copy !== undefined) return [await encoder.encodeCopy(chunk.region, chunk.pages, chunk.copy, this.#sequence++)]
     const frames: Uint8Array[] = []
-    for (let first = 0; first < chunk.pages.length; ) {
+    for (let first = 0; first < chunk.pages.length;) {
       const pages = chunk.pages.subarray(first)
       const list = { region: chunk.region, pageBytes, pages, bytes: chunk.bytes.subarray(first * pageBytes), isPassing }
       const { frame, count } = await encoder.encode(list, this.#sequence++)

@@ -34,7 +34,7 @@ export async function encodeOpaque(
 async function smallest(kernels: Kernels, part: Uint8Array, level: number): Promise<Packed> {
   const raw = { method: CODECS.raw, bytes: part }
   if (part.length === 0) return raw
-  const packed = await pack(kernels, part, level)
+  const packed = await pack(part, level)
   return packed.bytes.length < part.length ? packed : raw
 }
 

@@ -44,7 +44,7 @@ export class PagesEncoder {
   constructor(parts: PagesEncoderParts) {
     this.#parts = parts
     this.#batch = parts.kernels.images.batch(parts.image)
-    this.#choice = new PayloadChoice(parts.kernels, parts.costChoice)
+    this.#choice = new PayloadChoice(parts.costChoice)
   }
 
   /** Encodes the first of these pages as one frame. @returns the frame, and how many pages are in it. */

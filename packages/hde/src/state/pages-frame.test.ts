@@ -1,7 +1,7 @@
 import { ByteWriter } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readerOf } from '../reader-of.js'
 import { numberPages } from './layout.js'
@@ -41,8 +41,8 @@ function written(value: PagesHead): Uint8Array {
   return writer.finish()
 }
 
-test('reads back every list of pages, outcomes and references', () => {
-  fc.assert(
+test('reads back every list of pages, outcomes and references', async () => {
+  await fc.assert(
     fc.property(head, (value) => {
       expect(readPagesHead(readerOf(written(value)), layout, BOUNDS)).toEqual(value)
     }),
@@ -62,8 +62,8 @@ test('a full batch of neighbours takes a handful of bytes', () => {
   expect(bytes.length).toBeLessThan(12)
 })
 
-test('random bytes are refused with a typed error or describe pages within all bounds', () => {
-  fc.assert(
+test('random bytes are refused with a typed error or describe pages within all bounds', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
         const { region, pages, outcomes, references, sources } = readPagesHead(readerOf(bytes), layout, BOUNDS)

@@ -37,7 +37,7 @@ export interface PagesHead {
 export function writePagesHead(head: ByteWriter, { region, pages, outcomes, references, method, sources }: PagesHead): void {
   head.varint(region).varint(pages.length)
   writePageNumbers(head, pages)
-  for (let index = 0; index < outcomes.length; ) {
+  for (let index = 0; index < outcomes.length;) {
     const outcome = outcomes[index] ?? 0
     let count = 1
     while (index + count < outcomes.length && outcomes[index + count] === outcome) count += 1
@@ -55,7 +55,7 @@ export function writePagesHead(head: ByteWriter, { region, pages, outcomes, refe
 /** Writes ascending page numbers as runs: how many pages are left out before a run, and its length less one. */
 export function writePageNumbers(head: ByteWriter, pages: Uint32Array): void {
   let end = 0
-  for (let index = 0; index < pages.length; ) {
+  for (let index = 0; index < pages.length;) {
     const first = pages[index] ?? 0
     let count = 1
     while (index + count < pages.length && pages[index + count] === first + count) count += 1
@@ -101,7 +101,7 @@ export function readPagesHead(
 export function readPageNumbers(reader: ByteReader, count: number, maxPages: number): Uint32Array {
   const pages = new Uint32Array(count)
   let end = 0
-  for (let index = 0; index < count; ) {
+  for (let index = 0; index < count;) {
     const first = end + reader.varint()
     const length = reader.varint() + 1
     if (first + length > maxPages) throw corrupt(`page ${first + length - 1} of ${maxPages}`)
@@ -115,7 +115,7 @@ export function readPageNumbers(reader: ByteReader, count: number, maxPages: num
 
 function readOutcomes(reader: ByteReader, count: number): Uint8Array {
   const outcomes = new Uint8Array(count)
-  for (let index = 0; index < count; ) {
+  for (let index = 0; index < count;) {
     const run = reader.varint()
     const outcome = run % 8
     const length = Math.floor(run / 8) + 1

@@ -2,7 +2,6 @@ import type { PackedPages, PackOptions, PageBatch } from '@dwcp/native-rdma/code
 import type { LiveChoice } from '../choice/live-choice.js'
 import type { PageMethod } from '../choice/methods.js'
 import type { PagesSample } from '../choice/page-features.js'
-import type { Kernels } from '../kernels.js'
 import { CODECS, PAGE_DELTA, pack } from '../packing.js'
 import type { Profile } from './profiles.js'
 
@@ -48,12 +47,10 @@ export interface ChangedPages {
 
 /** Packs the changed pages of a batch. It chooses the method by its cost if the link's rate is known, and by the profile if not. */
 export class PayloadChoice {
-  readonly #kernels: Kernels
   readonly #costChoice: LiveChoice | undefined
   #pause = 0
 
-  constructor(kernels: Kernels, costChoice: LiveChoice | undefined) {
-    this.#kernels = kernels
+  constructor(costChoice: LiveChoice | undefined) {
     this.#costChoice = costChoice
   }
 
@@ -63,7 +60,7 @@ export class PayloadChoice {
     const bytesPerSecond = this.#costChoice?.bytesPerSecond() ?? 0
     const isModerate = bytesPerSecond > 0 && bytesPerSecond <= LAN.toBytesPerSecond
     const isBulk = changed.isPassing && (isModerate || (bytesPerSecond === 0 && profile.codec !== 'lz4-if-worth-it'))
-    if (isBulk && count > 0 && this.#kernels.zstdEncodes) return packWith({ method: CODECS.zstd, level: STEADY.passingLevel })
+    if (isBulk && count > 0) return packWith({ method: CODECS.zstd, level: STEADY.passingLevel })
     // The profile `v1` must do what version 1 did, so it never chooses by cost.
     if (this.#costChoice === undefined || !(bytesPerSecond > 0) || profile.name === 'v1' || count === 0) {
       // A datacenter link without a known rate was never filled by what was sent, so it is faster than the codec.
@@ -71,12 +68,12 @@ export class PayloadChoice {
       return packWith(isUnfilled ? RAW : await this.#byProfile(profile, changed))
     }
     const isSteady = !hasFormer && bytesPerSecond >= STEADY.fromBytesPerSecond && bytesPerSecond <= STEADY.toBytesPerSecond
-    if (isSteady && this.#kernels.zstdEncodes) return packWith({ method: CODECS.zstd, level: STEADY.level })
+    if (isSteady) return packWith({ method: CODECS.zstd, level: STEADY.level })
     const isLan = bytesPerSecond >= LAN.fromBytesPerSecond && bytesPerSecond <= LAN.toBytesPerSecond
-    if (isLan && hasFormer && profile.delta && this.#kernels.zstdEncodes) return packWith({ method: PAGE_DELTA, level: LAN.level })
+    if (isLan && hasFormer && profile.delta) return packWith({ method: PAGE_DELTA, level: LAN.level })
     const payloadBytes = count * pageBytes
     const sample = (mostPages: number): PagesSample => ({ ...batch.sample(mostPages), pageBytes, payloadBytes })
-    const conditions = { bytesPerSecond, hasOld: profile.delta && hasFormer, zstd: this.#kernels.zstdEncodes, sharedMs }
+    const conditions = { bytesPerSecond, hasOld: profile.delta && hasFormer, sharedMs }
     return this.#costChoice.pack({ ...conditions, payloadBytes, sample }, ({ kind, level }) => packWith({ method: METHODS[kind], level }))
   }
 
@@ -85,13 +82,13 @@ export class PayloadChoice {
     if (codec === 'lz4-if-worth-it') return (await this.#sampleCompresses(changed)) ? { method: CODECS.lz4, level: 0 } : RAW
     if (delta && changed.hasImage) return { method: PAGE_DELTA, level: levelDelta }
     if (changed.count * changed.pageBytes > SAMPLE_BYTES && !(await this.#shrinksTo(SAVING_RATIO, changed, levelFull))) return RAW
-    return levelFull > 0 && this.#kernels.zstdEncodes ? { method: CODECS.zstd, level: levelFull } : { method: CODECS.lz4, level: 0 }
+    return levelFull > 0 ? { method: CODECS.zstd, level: levelFull } : { method: CODECS.lz4, level: 0 }
   }
 
   /** Tells whether a sample shrinks to this share of its length. */
   async #shrinksTo(ratio: number, { batch, pageBytes }: ChangedPages, level: number): Promise<boolean> {
     const { pages } = batch.sample(Math.max(1, SAMPLE_BYTES / pageBytes))
-    return (await pack(this.#kernels, pages, level)).bytes.length <= ratio * pages.length
+    return (await pack(pages, level)).bytes.length <= ratio * pages.length
   }
 
   async #sampleCompresses(changed: ChangedPages): Promise<boolean> {

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { codeOf, noise, prose } from '../../test/support.ts'
 import { type Baseline, type BaselineStore, createMemoryStore, fileBase, openDiskStore, type StoreOptions } from '../index.ts'
@@ -35,22 +35,17 @@ describe.each(stores)('a store %s', (_where, open) => {
   test('gives back what it was given, whole and in parts', async () => {
     await using store = await open()
     await fc.assert(
-      fc.asyncProperty(
-        fc.integer({ min: 0, max: 200_000 }),
-        fc.integer(),
-        fc.constantFrom('content', 'pages'),
-        async (length, seed, chunks) => {
-          const bytes = prose(seed, length)
-          const { digest, lengthBytes } = await store.put(bytes, { chunks })
-          expect(lengthBytes).toBe(length)
-          expect(same(await contentOf(store, digest), bytes)).toBe(true)
-          await using base = await store.base(digest)
-          const from = Math.floor(length / 3)
-          const to = Math.floor(length / 2)
-          expect(same(await base?.read(from, to - from), bytes.subarray(from, to))).toBe(true)
-          await expect(base?.read(to, length + 1)).rejects.toThrow(RangeError)
-        },
-      ),
+      fc.property(fc.integer({ min: 0, max: 200_000 }), fc.integer(), fc.constantFrom('content', 'pages'), async (length, seed, chunks) => {
+        const bytes = prose(seed, length)
+        const { digest, lengthBytes } = await store.put(bytes, { chunks })
+        expect(lengthBytes).toBe(length)
+        expect(same(await contentOf(store, digest), bytes)).toBe(true)
+        await using base = await store.base(digest)
+        const from = Math.floor(length / 3)
+        const to = Math.floor(length / 2)
+        expect(same(await base?.read(from, to - from), bytes.subarray(from, to))).toBe(true)
+        await expect(base?.read(to, length + 1)).rejects.toThrow(RangeError)
+      }),
       {
         numRuns: 15,
         examples: [

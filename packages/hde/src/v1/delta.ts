@@ -115,7 +115,7 @@ export async function applyDelta(delta: Delta, bounds: DeltaBounds, loopYield: L
   const object = new Uint8Array(objectBytes)
   const view = viewOf(delta.bytes)
   // The loop ends with the delta, which has nothing after its last operation.
-  for (let next = operationAt(view, delta.start, 0); next !== undefined; ) {
+  for (let next = operationAt(view, delta.start, 0); next !== undefined;) {
     const { offset, lengthBytes, dataAt, nextAt } = next
     const [from, at] = dataAt === undefined ? [baseline, offset] : [delta.bytes, dataAt]
     object.set(from.subarray(at, at + lengthBytes), offset)

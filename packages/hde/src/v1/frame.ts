@@ -15,7 +15,7 @@ const BLOCK_MAX_CONTENT_BYTES = 128 * 1024
  * has no other one.
  */
 export async function makeFrameAfter(headBytes: number, content: Uint8Array, level: number, loopYield: LoopYield): Promise<Uint8Array> {
-  const frame = codecBackend().zstd.canEncode ? await zstdCompress(content, { level }) : storedFrame(content)
+  const frame = await zstdCompress(content, { level })
   const checksum = await contentChecksum(content, loopYield)
   const packet = new Uint8Array(headBytes + frame.length + CHECKSUM_BYTES)
   packet.set(frame, headBytes)
@@ -50,35 +50,6 @@ async function decompressFrame(frame: Uint8Array, maxBytes: number, possibleByte
       throw invalidPacket(`${frame.length} compressed bytes claim to have more than ${maxBytes} bytes of content`, cause)
     throw objectTooLong(objectBytes, cause)
   }
-}
-
-const MAGIC = 0xfd2fb528
-/** The frame has a window, a content size of eight bytes, no checksum and no dictionary. */
-const DESCRIPTOR = 0xc0
-/** The window of 128 KiB. Without a window, decoders that stream would need memory for the whole content. */
-const WINDOW = 0x38
-const FRAME_HEADER_BYTES = 14
-const BLOCK_HEADER_BYTES = 3
-
-/** Makes a zstd frame of raw blocks (RFC 8878 § 3.1.1), for hosts without a zstd encoder. Every decoder reads it. */
-export function storedFrame(content: Uint8Array): Uint8Array {
-  const blocks = Math.max(1, Math.ceil(content.length / BLOCK_MAX_CONTENT_BYTES))
-  const frame = new Uint8Array(FRAME_HEADER_BYTES + blocks * BLOCK_HEADER_BYTES + content.length)
-  const view = new DataView(frame.buffer)
-  view.setUint32(0, MAGIC, true)
-  view.setUint8(4, DESCRIPTOR)
-  view.setUint8(5, WINDOW)
-  view.setBigUint64(6, BigInt(content.length), true)
-  let at = FRAME_HEADER_BYTES
-  for (let block = 0; block < blocks; block += 1) {
-    const bytes = content.subarray(block * BLOCK_MAX_CONTENT_BYTES, (block + 1) * BLOCK_MAX_CONTENT_BYTES)
-    const header = (bytes.length << 3) | (block === blocks - 1 ? 1 : 0)
-    view.setUint16(at, header & 0xffff, true)
-    view.setUint8(at + 2, header >>> 16)
-    frame.set(bytes, at + BLOCK_HEADER_BYTES)
-    at += BLOCK_HEADER_BYTES + bytes.length
-  }
-  return frame
 }
 
 const CHECKSUM_BYTES = 4

@@ -65,7 +65,7 @@ export interface V1DiskPacket {
  */
 export function* v1DiskPackets(transfer: Uint8Array): Generator<V1DiskPacket, void, undefined> {
   checkBytes('transfer', transfer)
-  for (let at = 0; at < transfer.length; ) {
+  for (let at = 0; at < transfer.length;) {
     const rest = transfer.subarray(at)
     const prefix = readDiskPrefix(rest)
     if (prefix === undefined) throw invalidPacket(`no packet of a disk starts at byte ${at}`)

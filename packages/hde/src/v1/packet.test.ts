@@ -1,5 +1,5 @@
 import { constants } from 'node:buffer'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { codeOf, noise, prose } from '../../test/support.ts'
 import { decodeV1Packet, encodeV1Packet } from './packet.ts'
@@ -23,7 +23,7 @@ const versions = fc
   })
 
 test('any object comes back, whole and as a delta of any other, at every tier', async () => {
-  const property = fc.asyncProperty(versions, tiers, async ({ old, object }, tier) => {
+  const property = fc.property(versions, tiers, async ({ old, object }, tier) => {
     const whole = await decodeV1Packet(await encodeV1Packet(object, { tier }), { lengthBytes: object.length })
     expect(whole.tier).toBe(tier)
     expect(Buffer.compare(whole.bytes, object)).toBe(0)

@@ -16,12 +16,12 @@ export function pagesFrameParts(frame: Uint8Array): Part[] {
   number()
   number()
   const count = number()
-  for (let named = 0; named < count; ) {
+  for (let named = 0; named < count;) {
     number()
     named += number() + 1
   }
   const outcomes = new Uint8Array(count)
-  for (let at = 0; at < count; ) {
+  for (let at = 0; at < count;) {
     const run = number()
     const length = Math.floor(run / 8) + 1
     outcomes.fill(run % 8, at, at + length)

@@ -22,10 +22,7 @@ export async function kernels(makes: Modules, reads: Modules): Promise<readonly 
 
 async function zstdFrames({ codec }: Modules, reads: Modules): Promise<Target> {
   const seeds: Seed[] = []
-  // This frame was made on another host, for hosts without a zstd encoder.
-  const made = codec.codecBackend().zstd.canEncode
-    ? await Promise.all([-5, 1, 3, 19].map((level) => codec.zstdCompress(content, { level })))
-    : [Buffer.from('28b52ffd0058f50000c073747265616d206f6620756e6b6e6f776e2073697a652c200100ac32c7', 'hex')]
+  const made = await Promise.all([-5, 1, 3, 19].map((level) => codec.zstdCompress(content, { level })))
   for (const frame of made) seeds.push(zstdSeed(frame, new Uint8Array(), reads))
   if (codec.codecBackend().zstd.kind === 'native') seeds.push(zstdSeed(await codec.zstdCompress(content, { prefix: old }), old, reads))
   return { name: 'zstd frames', seeds, refusals: REFUSALS, limitBytes: 2 * LENGTH + (1 << 20) }

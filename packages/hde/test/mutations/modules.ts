@@ -1,14 +1,13 @@
-import * as zlib from 'node:zlib'
 import type * as Codec from '@dwcp/native-rdma/codec'
 import type * as Delta from '@dwcp/native-rdma/delta'
 import { vi } from 'vitest'
 import type * as Hde from '../../src/index.ts'
 import type * as DiskStore from '../../src/store/disk-store.ts'
 
-/** The backends: the addon, the JavaScript code with Node's own zstd if it has one, and the JavaScript code alone. */
-export type Backend = 'native' | 'zlib' | 'js'
+/** The backends: the addon, and the JavaScript code with Node's own zstd. */
+export type Backend = 'native' | 'js'
 
-export const BACKENDS: readonly Backend[] = ['native', ...('zstdCompress' in zlib ? (['zlib'] as const) : []), 'js']
+export const BACKENDS: readonly Backend[] = ['native', 'js']
 
 /** The packages, loaded again with one backend. Errors are recognised by their brand, because each load has classes of its own. */
 export interface Modules {
@@ -23,8 +22,6 @@ export interface Modules {
 export async function modulesOn(backend: Backend): Promise<Modules> {
   vi.resetModules()
   vi.stubEnv('DWCP_NATIVE', backend === 'native' ? '' : 'off')
-  if (backend === 'js') vi.doMock('node:zlib', () => ({}))
-  else vi.doUnmock('node:zlib')
   const hde = await import('../../src/index.ts')
   const diskStore = await import('../../src/store/disk-store.ts')
   const codec = await import('@dwcp/native-rdma/codec')
@@ -34,7 +31,6 @@ export async function modulesOn(backend: Backend): Promise<Modules> {
     // Without the addon, the JavaScript code is tested against itself. This is an error only in CI.
     if (process.env['CI'] === 'true') throw new Error(`no ${backend} backend here: ${reason}`)
     process.stderr.write(`TESTS OF THE ${backend.toUpperCase()} BACKEND RUN ON ${kind}: ${reason}\n`)
-  } else if (codec.codecBackend().zstd.canEncode !== (backend !== 'js'))
-    throw new Error(`the ${backend} backend is not what it is meant to be`)
+  }
   return { backend, hde, codec, delta, diskStore }
 }

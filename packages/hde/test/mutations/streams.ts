@@ -1,12 +1,12 @@
 import { type DeltaLevel, v1MemoryBaselineId } from '../../src/index.ts'
 import { makeDelta } from '../../src/v1/delta.ts'
-import { storedFrame } from '../../src/v1/frame.ts'
 import { LoopYield } from '../../src/v1/loop-yield.ts'
 import { noise, prose, seeded } from '../support.ts'
 import type { Seed, Target } from './attack.ts'
 import { deltaStreamParts, documentParts } from './frame-parts.ts'
 import type { Modules } from './modules.ts'
 import { bytesPart } from './parts.ts'
+import { storedFrame } from './stored-frame.ts'
 
 const LIMITS = { blockBytes: 8_192, windowBytes: 16_384 }
 /** The memory limit: a window, a block and three times a block for its streams, as in the README, and the tables of a codec. */

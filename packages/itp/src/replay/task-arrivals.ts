@@ -29,7 +29,7 @@ export function arrivalsOf(tasks: readonly FleetTask[], capacity: Amounts, ratio
   const order = shuffled(tasks, random)
   const arriving: FleetTask[] = []
   // The loop is bounded by the capacity, because at least one task has a size above 0 and is drawn again and again.
-  for (let asked = 0; ; ) {
+  for (let asked = 0; ;) {
     const task = order[arriving.length] ?? tasks[Math.floor(random() * tasks.length)]
     if (task === undefined) return arriving
     asked += sizeOf(task)

@@ -1,4 +1,4 @@
-import { Deferred, disposable, messageOf, Notifier, unlessAborted, untilAborted, untilAnswered } from '@dwcp/base'
+import { disposable, messageOf, Notifier, unlessAborted, untilAborted, untilAnswered } from '@dwcp/base'
 import {
   type Decoder,
   type Digest,
@@ -69,7 +69,7 @@ export class IncomingMigration {
   readonly #target: DurableArrivalTarget
   readonly #pipe: PipeReceiver | undefined
   readonly #abort = new AbortController()
-  readonly #verified = new Deferred<boolean>()
+  readonly #verified = Promise.withResolvers<boolean>()
   readonly #progress = new Notifier()
   #takenFrames = 0
   /** How many chunks and syncs wait for the driver. */

@@ -1,4 +1,4 @@
-import { Deferred, freeMemoryBytes, isSystemError, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
+import { freeMemoryBytes, isSystemError, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -47,7 +47,7 @@ interface Preparing {
   readonly from: NodeId
   readonly isStandby: boolean
   /** What the target will probably answer. It resolves to undefined if the target does not say so ahead of time. */
-  readonly preview: Deferred<{ readonly have: readonly string[] } | undefined>
+  readonly preview: PromiseWithResolvers<{ readonly have: readonly string[] } | undefined>
   /** Resolves when the target has been prepared, or freed again. */
   readonly finished: Promise<void>
   cancel(reason: unknown): void
@@ -248,8 +248,8 @@ export class IncomingMigrations {
         retryable: true,
       })
     using abort = new LinkedAbort(closing)
-    const preview: Preparing['preview'] = new Deferred()
-    const over = new Deferred()
+    const preview: Preparing['preview'] = Promise.withResolvers()
+    const over = Promise.withResolvers<void>()
     this.#preparing.set(workload, { migration, from, isStandby, preview, finished: over.promise, cancel: (reason) => abort.abort(reason) })
     try {
       const driver = drivers.get(kind)

@@ -1,4 +1,4 @@
-import { Deferred, untilAborted } from '@dwcp/base'
+import { untilAborted } from '@dwcp/base'
 import { type Decoder, type Digest, DwcpError, type NodeId, type StateChunk, type WorkloadTarget } from '@dwcp/interface'
 import { heldBy, type IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
@@ -19,7 +19,7 @@ export class IncomingPrefetch {
   readonly #context: MigrationContext
   readonly #parts: PrefetchParts
   readonly #abort = new AbortController()
-  readonly #over = new Deferred()
+  readonly #over = Promise.withResolvers<void>()
   /** Runs only until the state begins to come. A prefetch gives way to all other traffic, so it may be silent for long. */
   readonly #idleTimer: Disposable
   #isReceiving = false

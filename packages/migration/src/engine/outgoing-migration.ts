@@ -1,4 +1,4 @@
-import { callListener, Deferred, disposable, LinkedAbort, reportThrown, unlessAborted } from '@dwcp/base'
+import { callListener, disposable, LinkedAbort, reportThrown, unlessAborted } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -57,7 +57,7 @@ export class OutgoingMigration {
   #parts: OutgoingMigrationParts
   readonly #handover: Handover
   #startedMs: number
-  readonly #hasLeft = new Deferred<boolean>()
+  readonly #hasLeft = Promise.withResolvers<boolean>()
   #sender: StateSender | undefined
   #hold: StandbyHold | undefined
   /** Present once a standby has been ordered. */

@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, onAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, onAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
 
@@ -17,8 +17,8 @@ const MAX_LONG_ROUNDS = 10
 
 /** The source's side of a migration that waits for its order. It rests between its rounds, and never stops or slows its workload. */
 export class OutgoingStandby implements Disposable {
-  readonly warm: Deferred = new Deferred()
-  readonly ended: Deferred<unknown> = new Deferred()
+  readonly warm: PromiseWithResolvers<void> = Promise.withResolvers<void>()
+  readonly ended: PromiseWithResolvers<unknown> = Promise.withResolvers()
   /** Whether the move goes on as any other. Until then, a failure after the order is made up for by an ordinary move. */
   isAdopted = false
   readonly #context: MigrationContext

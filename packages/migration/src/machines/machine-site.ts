@@ -77,7 +77,7 @@ export class MachineSite {
 
   /** As `claim`, but waits a little. A node that has just ceased to be a replica is still putting its copy into the directory. */
   async claimSoon(id: WorkloadId): Promise<Disposable> {
-    for (const lateMs = performance.now() + BUSY_MS; this.isInUse(id) && performance.now() < lateMs; ) await sleep(50)
+    for (const lateMs = performance.now() + BUSY_MS; this.isInUse(id) && performance.now() < lateMs;) await sleep(50)
     return this.claim(id)
   }
 

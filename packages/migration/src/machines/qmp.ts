@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events'
 import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import { Deferred, unlessAborted } from '@dwcp/base'
+import { unlessAborted } from '@dwcp/base'
 import { passSocket } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import { machineError } from './errors.js'
@@ -20,7 +20,7 @@ export class Qmp {
   readonly events: EventEmitter<Record<string, [data: Readonly<Record<string, unknown>>]>> = new EventEmitter()
   readonly #socket: Socket
   readonly #closing = new AbortController()
-  readonly #asked = new Map<string, Deferred<v.InferOutput<typeof Message>>>()
+  readonly #asked = new Map<string, PromiseWithResolvers<v.InferOutput<typeof Message>>>()
   /** QEMU may still answer a command of this node's former process, so each connection has its own ids. */
   readonly #prefix = crypto.randomUUID().slice(0, 4)
   /** Each sends a command that waits for the end of all {@link Qmp.whileIdle}. */
@@ -52,7 +52,7 @@ export class Qmp {
   async call(execute: string, values?: object): Promise<unknown> {
     this.closed.throwIfAborted()
     const id = `${this.#prefix}${this.#commands++}`
-    const answer = new Deferred<v.InferOutput<typeof Message>>()
+    const answer = Promise.withResolvers<v.InferOutput<typeof Message>>()
     this.#asked.set(id, answer)
     const send = (): void => {
       this.#lastAnswer = answer.promise
@@ -102,7 +102,7 @@ export class Qmp {
 
   /** Resolves when the migration reaches `status`, and rejects if it fails first. Nobody has to wait for the result. */
   migrationReaches(status: string, signal?: AbortSignal): Promise<void> {
-    const reached = new Deferred()
+    const reached = Promise.withResolvers<void>()
     const look = (data: Readonly<Record<string, unknown>>): void => {
       if (data['status'] === status) reached.resolve()
       if (data['status'] === 'failed' || data['status'] === 'cancelled')

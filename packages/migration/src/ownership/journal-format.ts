@@ -34,7 +34,7 @@ export function encodeJournal(records: Iterable<OwnershipRecord>): Buffer {
 export function readRecords(bytes: Buffer, path: string): Map<WorkloadId, OwnershipRecord> {
   const state = new Map<WorkloadId, OwnershipRecord>()
   if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) throw journalDamage(path, 0, 'it does not begin like a journal of this version')
-  for (let at = MAGIC.length; at < bytes.length; ) {
+  for (let at = MAGIC.length; at < bytes.length;) {
     const rest = bytes.subarray(at)
     if (rest.length < HEADER_BYTES) return state
     const end = HEADER_BYTES + rest.readUInt32BE(0)

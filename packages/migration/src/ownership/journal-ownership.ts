@@ -1,4 +1,4 @@
-import { checkNumber, checkObject, checkPositive, checkString, Deferred, KeyedSerialQueue, TIMER_MS_MAX, unlessAborted } from '@dwcp/base'
+import { checkNumber, checkObject, checkPositive, checkString, KeyedSerialQueue, TIMER_MS_MAX, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   type DurableOwnership,
@@ -74,7 +74,7 @@ export function createJournalOwnership(
   const untilLost = async ({ workload, epoch }: Grant, signal: AbortSignal | undefined): Promise<void> => {
     const isLost = (record: OwnershipRecord | undefined): boolean =>
       record === undefined || record.state === 'moved' || record.state === 'ended' || record.epoch !== epoch
-    const lost = new Deferred()
+    const lost = Promise.withResolvers<void>()
     using _watcher = records.watch((record) => record.workload === workload && isLost(record) && lost.resolve())
     if (isLost(records.get(workload))) lost.resolve()
     await unlessAborted(signal, lost.promise)

@@ -1,5 +1,5 @@
 import { loadHash } from '@dwcp/native-rdma/hash'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { createPageTree } from './page-tree.ts'
 
@@ -13,8 +13,8 @@ const region = (pages: number): { pageBytes: number; lengthBytes: number; maxLen
 const page = (fill: number): Uint8Array => new Uint8Array(PAGE).fill(fill)
 
 describe('the page tree', () => {
-  test('has one root for one content, however the pages came', () => {
-    fc.assert(
+  test('has one root for one content, however the pages came', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.integer({ min: 0, max: 700 }), fc.integer({ min: 0, max: 255 })), { maxLength: 40 }), (writes) => {
         const last = new Map(writes)
         const oneByOne = createPageTree(hash, [region(512)])

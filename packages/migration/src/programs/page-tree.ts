@@ -55,7 +55,7 @@ class RegionTree {
     if (hashes.length !== pages.length * DIGEST_BYTES) throw new RangeError(`${hashes.length} bytes of hashes for ${pages.length} pages`)
     this.#reserve((pages.at(-1) ?? -1) + 1)
     // Most pages come in long runs.
-    for (let first = 0; first < pages.length; ) {
+    for (let first = 0; first < pages.length;) {
       const page = pages[first] ?? 0
       let count = 1
       while (pages[first + count] === page + count) count++

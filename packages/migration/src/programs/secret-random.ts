@@ -1,4 +1,4 @@
-import { type Cipher, createCipheriv } from 'node:crypto'
+import { type Cipheriv, createCipheriv } from 'node:crypto'
 
 export const SECRET_KEY_BYTES = 32
 const BLOCK_BYTES = 16
@@ -12,7 +12,7 @@ export interface SecretRandomState {
 /** Random bytes that are fit for secrets, and the same in a replay: the key stream of AES-256 in counter mode. */
 export class SecretRandom {
   readonly #key: Uint8Array
-  readonly #cipher: Cipher
+  readonly #cipher: Cipheriv
   #position: number
 
   constructor({ key, position }: SecretRandomState) {

@@ -1,4 +1,4 @@
-import { Deferred, invariant } from '@dwcp/base'
+import { invariant } from '@dwcp/base'
 import type { OutputGate } from '@dwcp/interface'
 
 /**
@@ -14,7 +14,7 @@ export class Gate implements OutputGate {
   readonly #required = new Set<string>()
   readonly #synced = new Map<string, number>()
   /** What waits, by its index, ascending. */
-  readonly #waiting = new Map<number, Deferred>()
+  readonly #waiting = new Map<number, PromiseWithResolvers<void>>()
   #askedIndex = -1
   #passedIndex = -1
   readonly #onProgress: () => void
@@ -39,7 +39,7 @@ export class Gate implements OutputGate {
     invariant(index >= this.#askedIndex, 'answers reach the gate in their order')
     this.#askedIndex = index
     if (index <= this.safeIndex) return void (this.#passedIndex = index)
-    const waiting = this.#waiting.get(index) ?? new Deferred()
+    const waiting = this.#waiting.get(index) ?? Promise.withResolvers<void>()
     this.#waiting.set(index, waiting)
     return waiting.promise
   }

@@ -1,4 +1,4 @@
-import { APPEND_TIMEOUT_MS, CHECKPOINT_TIMEOUT_MS, Deferred, HEARTBEAT_MS, LinkedAbort, patientClock } from '@dwcp/base'
+import { APPEND_TIMEOUT_MS, CHECKPOINT_TIMEOUT_MS, HEARTBEAT_MS, LinkedAbort, patientClock } from '@dwcp/base'
 import type { DiskContent, LogRecord } from '@dwcp/interface'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import { openPeerPipe, type PeerPipe } from '../engine/pages/peer-pipe.js'
@@ -37,12 +37,17 @@ export class RemoteDisk implements StateDisk {
   readonly #to: NodeId
   readonly #id: LinkId
   readonly #closing = new AbortController()
-  readonly #opened = new Deferred<DiskContent | undefined>()
+  readonly #opened = Promise.withResolvers<DiskContent | undefined>()
   #openTimer: Disposable | undefined
   #token: number | undefined
   #sequence = 0
   /** The appends that went as messages, the oldest first. Only a machine has more than one. */
-  readonly #pending: { readonly sequence: number; readonly bytes: Uint8Array; readonly synced: Deferred; waited?: Stopwatch }[] = []
+  readonly #pending: {
+    readonly sequence: number
+    readonly bytes: Uint8Array
+    readonly synced: PromiseWithResolvers<void>
+    waited?: Stopwatch
+  }[] = []
   /** Runs since the first sign of life that the keeper has not answered. */
   #silence: Stopwatch | undefined
   #phase: Phase = 'opening'
@@ -94,7 +99,7 @@ export class RemoteDisk implements StateDisk {
     const bytes = encodeMessage(this.#id, { kind: 'append', token: this.#token ?? 0, sequence, records })
     if (bytes.length > Math.min(MESSAGE_BYTES, transport.maxMessageBytes))
       return this.#sendObject(framed(bytes, []), 'sync', APPEND_TIMEOUT_MS)
-    const synced = new Deferred()
+    const synced = Promise.withResolvers<void>()
     this.#pending.push({ sequence, bytes, synced })
     transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
     return synced.promise

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { Deferred, GRACE_MS, HEARTBEAT_MS, OwnTime, SerialQueue } from '@dwcp/base'
+import { GRACE_MS, HEARTBEAT_MS, OwnTime, SerialQueue } from '@dwcp/base'
 import { silentLogger } from '@dwcp/interface'
 import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
@@ -20,7 +20,7 @@ async function owner({ count = 1, isAsleep = true } = {}) {
     const reply = { ...id, kind, token: 1 } as never
     if (!silent.has(node)) queueMicrotask(() => all[Number(id.workload)]?.receive(node, reply))
   }
-  const fromGroup = () => (world.hasGroup ? probes.network.then(() => ({})) : new Deferred().promise)
+  const fromGroup = () => (world.hasGroup ? probes.network.then(() => ({})) : Promise.withResolvers<void>().promise)
   const context = {
     transport: {
       self: 'a',
@@ -56,7 +56,7 @@ async function owner({ count = 1, isAsleep = true } = {}) {
   })
   /** Each tick comes `lateMs` after it was due. */
   const pass = async (forMs: number, lateMs = 0): Promise<void> => {
-    for (const endMs = clock.monotonicMs() + forMs; clock.monotonicMs() < endMs; ) {
+    for (const endMs = clock.monotonicMs() + forMs; clock.monotonicMs() < endMs;) {
       time.after(HEARTBEAT_MS, () => all.forEach((replication) => replication.tick()))
       if (lateMs > 0) clock.jump(HEARTBEAT_MS + lateMs)
       else clock.pass(HEARTBEAT_MS)
@@ -90,7 +90,7 @@ test('the silent replica of a sleeper is reported as soon, and stays if it answe
 
 test.each(['disk', 'process', 'network'] as const)('an owner whose %s hangs drops no replica until it answers', async (part) => {
   const { pass, probes, proposals, silent } = await owner({ isAsleep: false })
-  const answer = new Deferred()
+  const answer = Promise.withResolvers<void>()
   probes[part] = answer.promise
   silent.add('b')
   await pass(9000)
@@ -120,7 +120,7 @@ test('a starved owner keeps a silent replica for 30 s, and no longer', async () 
 
 test("new copies wait for their turn in the node's queue, and all are made in the end", async () => {
   const { asked, keepers, pass, silent, world } = await owner({ count: 5 })
-  const copied = new Deferred()
+  const copied = Promise.withResolvers<void>()
   world.copying = copied.promise
   silent.add('b')
   await pass(GRACE_MS + 5000)

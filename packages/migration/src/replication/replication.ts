@@ -1,4 +1,4 @@
-import { Deferred, GRACE_MS, LATE_MS, messageOf, onAbort, replicaSilenceMs } from '@dwcp/base'
+import { GRACE_MS, LATE_MS, messageOf, onAbort, replicaSilenceMs } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
 import { type KeepersContext, MAX_REPLICAS, type Stopwatch } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
@@ -38,7 +38,7 @@ export class Replication {
   readonly #replicas = new Map<NodeId, Replica>()
   readonly #resignation: Resignation
   readonly #dropCheck: DropCheck
-  readonly #copied = new Deferred()
+  readonly #copied = Promise.withResolvers<void>()
   readonly #closing = new AbortController()
   /** The last list of keepers that was proposed to the group. One that has failed is repeated at the next tick. */
   #proposal: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'

@@ -102,7 +102,7 @@ export class GuestStack {
   push(): void {
     if (this.ackedBytes < 0) return
     const limit = Math.min(this.output.length, this.ackedBytes + this.#peerWindow)
-    for (this.#sentBytes = Math.max(this.#sentBytes, this.ackedBytes); this.#sentBytes < limit; ) {
+    for (this.#sentBytes = Math.max(this.#sentBytes, this.ackedBytes); this.#sentBytes < limit;) {
       const data = this.output.subarray(this.#sentBytes, Math.min(limit, this.#sentBytes + this.#options.mss))
       this.#emit(this.#sentBytes, ACK, data)
       this.#sentBytes += data.length

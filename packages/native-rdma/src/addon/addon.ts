@@ -17,18 +17,7 @@ export interface Backend {
 
 /** The parts of the addon. Each may be unavailable on a host. */
 export type Capability =
-  | 'zstd'
-  | 'dictionary'
-  | 'lz4'
-  | 'pages'
-  | 'hash'
-  | 'blake3'
-  | 'chunk'
-  | 'socket'
-  | 'stream'
-  | 'seal'
-  | 'shared'
-  | 'fabric'
+  'zstd' | 'dictionary' | 'lz4' | 'pages' | 'hash' | 'blake3' | 'chunk' | 'socket' | 'stream' | 'seal' | 'shared' | 'fabric'
 
 /** The exports of native/binding/. They do not check their arguments: callers must. For `stop` see native-job.ts. */
 export interface Addon extends FabricAddon, PipeAddon {

@@ -1,11 +1,9 @@
 import type { Backend } from '../addon/addon.js'
 
-/** Which implementation of zstd this host uses, and whether it can encode. @public */
+/** Which implementation of zstd this host uses. @public */
 export interface ZstdBackend extends Backend {
-  /** False where neither libzstd with the addon nor Node's own zstd (22.15 or newer) is available. Such a host can only decode. */
+  /** Always true, since Node itself has zstd. */
   readonly canEncode: boolean
-  /** False where neither libzstd with the addon nor a Node whose zstd takes a prefix (24.6 or newer) is available. */
-  readonly canEncodeWithPrefix: boolean
 }
 
 /** Options of compression that only the addon fully supports. */

@@ -2,7 +2,6 @@ import { addonWith, type Backend } from '../addon/addon.js'
 import type { Lz4Codec, ZstdBackend, ZstdCodec } from './codec-backend.js'
 import { javaScriptLz4, javaScriptZstd } from './codec-js.js'
 import { nativeLz4, nativeZstd } from './codec-native.js'
-import { nodeZstd } from './zstd-zlib.js'
 
 export interface Codecs {
   readonly zstd: ZstdCodec
@@ -17,7 +16,7 @@ export function chosenCodecs(): Codecs {
     const zstd = addonWith('zstd')
     const lz4 = addonWith('lz4')
     codecs = {
-      zstd: zstd.addon ? nativeZstd(zstd.addon, zstd.backend) : javaScriptZstd(zstd.backend.reason, nodeZstd()),
+      zstd: zstd.addon ? nativeZstd(zstd.addon, zstd.backend) : javaScriptZstd(zstd.backend.reason),
       lz4: lz4.addon ? nativeLz4(lz4.addon, lz4.backend) : javaScriptLz4(lz4.backend.reason),
     }
   }

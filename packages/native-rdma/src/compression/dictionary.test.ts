@@ -2,9 +2,8 @@ import { isDwcpError } from '@dwcp/interface'
 import { describe, expect, test } from 'vitest'
 import { say, seeded } from '../../test/implementations.ts'
 import { dictionaryBackend, javaScriptDictionaries, zstdCompressWith, zstdDecompressWith, zstdTrain } from './dictionary.ts'
-import { nodeZstd } from './zstd-zlib.ts'
 
-const { canTrain, canEncode, reason } = dictionaryBackend()
+const { canTrain, reason } = dictionaryBackend()
 if (!canTrain) say(`DICTIONARIES TESTED WITHOUT TRAINING: ${reason}`)
 
 const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text))
@@ -25,7 +24,7 @@ const goldenFrame = Buffer.from(
   '28b52ffd20414d0100b87b34373131447261696e696e67222c372e30333132227d06c0b003040c7d13287d0e84cd38504005',
   'hex',
 )
-const twin = javaScriptDictionaries('asked for', undefined)
+const twin = javaScriptDictionaries('asked for')
 
 describe('without the addon', () => {
   test('a frame with a trained dictionary decodes to the same bytes', async () => {
@@ -60,7 +59,7 @@ describe('without the addon', () => {
   })
 })
 
-describe.runIf(canEncode)('by the backend of this host', () => {
+describe('by the backend of this host', () => {
   test('both sides decode what it encodes, with a trained dictionary and with plain content', async () => {
     const plain = bytesOf('{"node":"node-1","phase":"Ready"}'.repeat(3))
     for (const dictionary of [goldenDictionary, plain]) {
@@ -106,11 +105,7 @@ describe.runIf(canTrain)('training', () => {
   })
 })
 
-test('Node encodes with a dictionary where its zlib takes one', async () => {
-  const node = nodeZstd()
-  const byNode = javaScriptDictionaries('asked for', node)
-  if (!byNode.backend.canEncode)
-    return expect(byNode.compress(object, goldenDictionary, 3)).rejects.toThrow('zstd encoding with a dictionary')
-  const frame = await byNode.compress(object, goldenDictionary, 19)
+test('Node encodes with a dictionary', async () => {
+  const frame = await twin.compress(object, goldenDictionary, 19)
   expect(Buffer.from(await twin.decompress(frame, goldenDictionary, 1_000)).equals(object)).toBe(true)
 })

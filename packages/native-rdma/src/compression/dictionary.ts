@@ -7,16 +7,13 @@ import { ZSTD_LEVELS } from './codec-backend.js'
 import { decodeZstd } from './zstd/zstd-decoder.js'
 import { readZstdDictionary } from './zstd/zstd-dictionary.js'
 import { readZstdFrame } from './zstd/zstd-frame.js'
-import { type NodeZstd, nodeZstd } from './zstd-zlib.js'
+import { compressByZlib } from './zstd-zlib.js'
 
 /** Which implementation of dictionaries this host uses, and why. @public */
 export interface DictionaryBackend extends Backend {
   /** Whether dictionaries can be trained, which needs the addon. */
   readonly canTrain: boolean
-  /**
-   * False where neither libzstd with the addon nor a Node whose zstd takes a dictionary (24.6 or newer) is available. Such a host can only
-   * decode.
-   */
+  /** Always true, since Node itself has zstd. */
   readonly canEncode: boolean
 }
 
@@ -41,7 +38,7 @@ function codec(): DictionaryCodec {
 
 function chooseDictionaries(): DictionaryCodec {
   const { addon, backend } = addonWith('dictionary')
-  if (addon === undefined) return javaScriptDictionaries(backend.reason, nodeZstd())
+  if (addon === undefined) return javaScriptDictionaries(backend.reason)
   return {
     backend: { ...backend, canTrain: true, canEncode: true },
     train(samples, maxBytes) {
@@ -56,18 +53,14 @@ function chooseDictionaries(): DictionaryCodec {
   }
 }
 
-/** Encodes with Node's zlib where that supports dictionaries, decodes in JavaScript, and cannot train. */
-export function javaScriptDictionaries(reason: string, node: NodeZstd | undefined): DictionaryCodec {
+/** Encodes with Node's zlib, decodes in JavaScript, and cannot train. */
+export function javaScriptDictionaries(reason: string): DictionaryCodec {
   return {
-    backend: { kind: 'js', reason, canTrain: false, canEncode: node?.takesPrefix === true },
+    backend: { kind: 'js', reason, canTrain: false, canEncode: true },
     async train() {
       throw unavailable('training a dictionary', reason)
     },
-    async compress(source, dictionary, level) {
-      if (node?.takesPrefix !== true)
-        throw unavailable('zstd encoding with a dictionary', `${reason}, and this Node (${process.version}) cannot`)
-      return node.compress(source, level, dictionary)
-    },
+    compress: (source, dictionary, level) => compressByZlib(source, level, dictionary),
     async decompress(frame, dictionary, maxBytes) {
       const { id, content, ...start } = readZstdDictionary(dictionary)
       const shape = readZstdFrame(frame, id)
@@ -120,8 +113,7 @@ export async function zstdTrain(samples: readonly Uint8Array[], options: { reado
  * transfer either array until the promise settles. Each thread keeps the dictionary that it used last.
  *
  * @param options - `level`: -131072 (fastest) to 22 (smallest); default 3.
- * @throws `ERR_NATIVE_UNAVAILABLE` where this host cannot encode with a dictionary; `ERR_NATIVE_CORRUPT` for a damaged one;
- * `ERR_NATIVE_OUT_OF_MEMORY`.
+ * @throws `ERR_NATIVE_CORRUPT` for a damaged dictionary; `ERR_NATIVE_OUT_OF_MEMORY`.
  * @public
  */
 export async function zstdCompressWith(

@@ -24,7 +24,7 @@ export function compressLz4Block(source: Uint8Array, prefix: Uint8Array): Uint8A
   let written = 0
   let anchor = start
   let misses = 1 << SKIP_TRIGGER_LOG
-  for (let at = start; at <= end - MATCH_START_LIMIT_BYTES; ) {
+  for (let at = start; at <= end - MATCH_START_LIMIT_BYTES;) {
     const here = word(window, at)
     const slot = hash(here)
     const candidate = (table[slot] ?? 0) - 1

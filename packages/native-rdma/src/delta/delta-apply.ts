@@ -16,7 +16,7 @@ export function applyStreamsJs(streams: DeltaStreams, base: Uint8Array, position
   const values = deltaReader(streams.patchValues)
   let patch = gaps.isAtEnd ? Number.POSITIVE_INFINITY : gaps.varint()
   let shift = 0
-  for (let at = 0; at < lengthBytes; ) {
+  for (let at = 0; at < lengthBytes;) {
     const literal = literalLengths.varint()
     if (literal > lengthBytes - at) throw corruptDelta('literals past their end')
     target.set(literals.take(literal), at)

@@ -18,7 +18,7 @@ export function matchStreamsJs(target: Uint8Array, base: Uint8Array, position: n
   let done = 0
   let shift = 0
   let misses = 0
-  for (let at = 0; at + SEED_BYTES <= target.length; ) {
+  for (let at = 0; at + SEED_BYTES <= target.length;) {
     const expectedSource = position + at + shift
     const continuesCopy =
       expectedSource >= 0 && expectedSource + SEED_BYTES <= base.length && isSeed(targetWords, at, baseWords, expectedSource)
@@ -57,7 +57,7 @@ function extendMatch(pair: Pair, done: number, at: number, source: number): Exte
   before += more
   if (more > 0) similar.push({ at: at - before, length: more })
   // The loop ends because each turn consumes at least one byte of the target.
-  for (let length = similarAfter(pair, at + after, source + after, room(after)); length > 0; ) {
+  for (let length = similarAfter(pair, at + after, source + after, room(after)); length > 0;) {
     similar.push({ at: at + after, length })
     after += length
     after += equalAfter(pair, at + after, source + after, room(after))
@@ -115,7 +115,7 @@ class DeltaWriter {
   #patches(stretch: Stretch, toSource: number, copyEnd: number): void {
     const { target, base } = this.#pair
     const end = stretch.at + stretch.length
-    for (let at = Math.max(stretch.at, this.#patched); at < end; ) {
+    for (let at = Math.max(stretch.at, this.#patched); at < end;) {
       const now = target[at] ?? 0
       const old = base[at + toSource] ?? 0
       if (now === old) {

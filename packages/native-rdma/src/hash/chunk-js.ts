@@ -25,7 +25,7 @@ export async function cutChunksJs(
 ): Promise<ChunkList> {
   const lengths: number[] = []
   const cut = createCutter(bytes, sizes)
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const left = bytes.length - at
     const length = cut(at)
     if (length === left && length < sizes.mostBytes && !isLast) break

@@ -2,7 +2,7 @@ import { ByteWriter } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import type { ZstdCodec } from '../compression/codec-backend.js'
 import type { Codecs } from '../compression/codec-choice.js'
-import { isZeroPage, kindBytes, LZ4_PREFIX_BYTES, maskBytes, PAGE_KINDS, STREAM_CODECS, WORD_BYTES, wordsOf } from './page-format.js'
+import { isZeroPage, kindBytes, maskBytes, PAGE_KINDS, STREAM_CODECS, WORD_BYTES, wordsOf } from './page-format.js'
 import { isFullWord, splitWords } from './word-classes.js'
 
 /** The thresholds are those of native/pages/page_delta_encode.cc. */
@@ -125,9 +125,7 @@ interface Packed {
 async function pack(codecs: Codecs, source: Uint8Array, prefix: Uint8Array = new Uint8Array(), level: number): Promise<Packed> {
   const raw = { codec: STREAM_CODECS.raw, bytes: source }
   if (source.length === 0 || level === 0) return raw
-  const packed = codecs.zstd.backend.canEncode
-    ? await packZstd(codecs.zstd, source, prefix, level)
-    : { codec: STREAM_CODECS.lz4, bytes: await codecs.lz4.compress(source, prefix.subarray(-LZ4_PREFIX_BYTES)) }
+  const packed = await packZstd(codecs.zstd, source, prefix, level)
   return packed.bytes.length < source.length ? packed : raw
 }
 
@@ -136,7 +134,7 @@ async function packZstd(zstd: ZstdCodec, source: Uint8Array, prefix: Uint8Array,
     const codec = prefix.length > 0 ? STREAM_CODECS.zstdPrefix : STREAM_CODECS.zstd
     return { codec, bytes: await zstd.compress(source, level, prefix) }
   } catch (error) {
-    // This Node's zlib supports no prefix, or none that begins like a trained dictionary.
+    // Node's zlib takes no prefix that begins like a trained dictionary.
     if (prefix.length === 0 || !isDwcpError(error, 'ERR_NATIVE_UNAVAILABLE')) throw error
     return { codec: STREAM_CODECS.zstd, bytes: await zstd.compress(source, level, new Uint8Array()) }
   }

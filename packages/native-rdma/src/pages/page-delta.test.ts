@@ -1,6 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { lz4Codecs, pageDeltas, seeded, stateLike, zstdCodecs } from '../../test/implementations.ts'
 import {
@@ -58,7 +58,7 @@ describe.each(ways)('page deltas made by $title', ({ makes, reads }) => {
   test('give back any new pages', async () => {
     const bytes = fc.uint8Array({ minLength: 0, maxLength: 600 })
     await fc.assert(
-      fc.asyncProperty(bytes, bytes, fc.integer({ min: 1, max: 5 }), async (first, second, steps) => {
+      fc.property(bytes, bytes, fc.integer({ min: 1, max: 5 }), async (first, second, steps) => {
         const pageBytes = steps * 64
         const pages = Math.floor(Math.min(first.length, second.length) / pageBytes)
         const now = first.slice(0, pages * pageBytes)

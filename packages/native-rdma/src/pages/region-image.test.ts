@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { RegionImage } from './region-image.js'
 
@@ -12,8 +12,8 @@ const step = fc.record({
   fill: fc.nat(255),
 })
 
-test('behaves as independent flat memories, however images fork and write', () => {
-  fc.assert(
+test('behaves as independent flat memories, however images fork and write', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const models = [
         { image: new RegionImage(PAGE_BYTES, MAX_PAGES), memory: Buffer.alloc(PAGE_BYTES * MAX_PAGES), held: new Set<number>() },

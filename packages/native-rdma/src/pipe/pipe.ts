@@ -106,7 +106,7 @@ export async function* copyRuns(
   checkInteger('threads', threads, 1, MAX_THREADS)
   using pipe = new NativePipe()
   using _abort = onAbort(signal, () => pipe[Symbol.dispose]())
-  for (let left = firstRunOf(pages, pages?.length); left.length > 0; ) {
+  for (let left = firstRunOf(pages, pages?.length); left.length > 0;) {
     const result = await pipe.copy(source, sink, { pages: left, threads, isUrgent, runsBehind }).finally(() => signal?.throwIfAborted())
     left = left.subarray(result.pages.length)
     yield result

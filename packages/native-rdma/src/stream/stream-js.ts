@@ -45,7 +45,7 @@ export class SocketFrameStream implements FrameStream {
     this.frames = this.#read()
     this.#receive(Buffer.from(received.buffer, received.byteOffset, received.byteLength))
     socket
-      .on('data', (bytes) => {
+      .on('data', (bytes: Buffer) => {
         this.#receive(bytes)
         this.#limitTurn(bytes.byteLength)
         // TLS decrypts each record into a new buffer. Left to the garbage collector, these would make it search the whole heap again and again.

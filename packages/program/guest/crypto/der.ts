@@ -36,7 +36,7 @@ export function withoutZeros(bytes: Uint8Array): Uint8Array {
 /** The items of the sequence that `bytes` begins with. */
 export function readSequence(bytes: Uint8Array): Item[] {
   const items: Item[] = []
-  for (let rest = contentOf(readItem(bytes), SEQUENCE); rest.length > 0; ) {
+  for (let rest = contentOf(readItem(bytes), SEQUENCE); rest.length > 0;) {
     const item = readItem(rest)
     items.push(item)
     rest = rest.subarray(item.end)

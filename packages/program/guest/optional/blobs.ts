@@ -60,7 +60,7 @@ function read(bytes: Uint8Array, type: string): FormData {
   let text = '\r\n'
   for (let at = 0; at < bytes.length; at += 8192) text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 8192))
   const mark = `\r\n--${boundary}`
-  for (let start = text.indexOf(mark); !text.startsWith('--', start + mark.length); ) {
+  for (let start = text.indexOf(mark); !text.startsWith('--', start + mark.length);) {
     const split = text.indexOf('\r\n\r\n', start + mark.length)
     const end = text.indexOf(mark, start + mark.length)
     if (start < 0 || split < 0 || end < split) throw new TypeError('the form is cut off')

@@ -230,7 +230,7 @@ function follow(session: Session, link: Link, [, slot, reader, name, position]: 
 /** Gives the position after the page. */
 function sendPage(session: Session, link: Link, { feed, reader, from }: { feed: Feed<never>; reader: number; from: number }): number {
   const texts: string[] = []
-  for (let length = 0; from + texts.length < feed.next; ) {
+  for (let length = 0; from + texts.length < feed.next;) {
     const text = feed.texts[(from + texts.length) % feed.keep] ?? 'J'
     length += text.length + 1
     if (length > MAX_PAGE_LENGTH && texts.length > 0) break

@@ -253,7 +253,7 @@ function exportsOf(imported: unknown): (readonly [string, unknown])[] {
 
 function sourceAt(line: number): SourceFile | undefined {
   let low = 0
-  for (let high = sources.length; low < high; ) {
+  for (let high = sources.length; low < high;) {
     const middle = (low + high) >> 1
     if ((sources[middle]?.line ?? 0) <= line) low = middle + 1
     else high = middle

@@ -93,7 +93,7 @@ export default class Everything {
     for (;;) this.add() // loops
   }
   spin(): void {
-    for (this.count++; ; );
+    for (this.count++; ;);
   }
   async chain(): Promise<void> {
     for (;;) await Promise.resolve()
@@ -107,7 +107,7 @@ export default class Everything {
     }
   }
   double(): void {
-    for (let text = 'x'; text !== ''; ) text += text
+    for (let text = 'x'; text !== '';) text += text
   }
   _hidden(): void {}
 }

@@ -117,7 +117,7 @@ async function bundle(root: string, edits: readonly Edit[]): Promise<{ text: str
     metafile: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@dwcp/source'],
     supported: { 'dynamic-import': false },
     external: LEFT_OUT,

@@ -35,7 +35,7 @@ export function shareCode(bundle: string, isShared: boolean): string {
   }`
   // esbuild knows the scopes, and replaces only the names that nothing declares any more.
   const define = Object.fromEntries(own.map((name, index) => [name, `__own.$${index}`]))
-  const { code } = transformSync(text, { define: { ...define, 'Math.random': `__own.$${own.indexOf('__random')}` }, target: 'node20' })
+  const { code } = transformSync(text, { define: { ...define, 'Math.random': `__own.$${own.indexOf('__random')}` }, target: 'node26' })
   return `'use strict';(${code.replace('export default ', '').replaceAll(/\b__own\.\$(\d+)/g, `${SLOTS}[$1]`)})`
 }
 

@@ -88,7 +88,7 @@ export class Application {
     const known = { value: '' }
     const repeat = async (): Promise<void> => {
       // It ends with the run.
-      for (let isAnswered = true; ; ) {
+      for (let isAnswered = true; ;) {
         await new Promise<void>((resolve) => {
           caller.hurry = () => simulation.later(0, resolve)
           simulation.later(isAnswered ? 2 * random.unit() * (workload.options.pauseMs ?? 1000) : PAUSE_AFTER_ERROR_MS, resolve)

@@ -62,7 +62,7 @@ function storm(dice: Dice, lengthMs = STORM_MS): readonly Step[] {
   const kinds = [...all.filter(() => dice.random.chance(0.3)), 'kill', 'move']
   const gapMs = dice.one(2000, 4000, 6000)
   const steps: Step[] = []
-  for (let atMs = 0; atMs < lengthMs; ) {
+  for (let atMs = 0; atMs < lengthMs;) {
     const name = dice.name(kinds)
     const afterMs = dice.random.chance(0.4) ? dice.ms(1, 1000) : dice.random.below(gapMs)
     const fields = name in FAULTS ? { forMs: dice.ms(100, 20_000) } : { inBackground: true }

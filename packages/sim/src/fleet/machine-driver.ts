@@ -362,7 +362,7 @@ class Machine implements HostedWorkload, PrimaryReplica {
 
   /** Writes the newest state whenever it is not the one that was written last. */
   async #follow(first: State | undefined, isWanted: () => boolean, write: (state: State) => Promise<void>): Promise<void> {
-    for (let written = first; isWanted(); ) {
+    for (let written = first; isWanted();) {
       if (written === this.#guest.state) await new Promise<void>((resolve) => this.#waiting.push(resolve))
       else await write((written = this.#guest.state))
     }

@@ -10,7 +10,7 @@ const LOST_STAYS_LOST = 'what is lost stays lost'
 /** For as long as the run lasts, demands that no member leads a group of its own once the cluster has had several voters. */
 export async function watchFounding({ fleet }: Run): Promise<never> {
   // It ends with the run.
-  for (let hasGrown = false; ; ) {
+  for (let hasGrown = false; ;) {
     await fleet.simulation.sleep(100)
     for (const member of fleet.witnesses) {
       const status = member.peek(({ group }) => group.status())

@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../seeded-random.ts'
 import { checkLinearizable } from './check-linearizable.ts'
@@ -90,9 +90,9 @@ test('gives up at its limit, and not before', () => {
   expect(isDwcpError(refused, 'ERR_SIM_SEARCH_LIMIT')).toBe(true)
 })
 
-test('agrees with trying every order, on small histories of any answers', () => {
+test('agrees with trying every order, on small histories of any answers', async () => {
   const verdicts = { good: 0, bad: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyOperation, { minLength: 2, maxLength: 6 }), (history) => {
       const report = checkLinearizable(history, keyValueModel)
       expect(report.isLinearizable).toBe(hasOrder(history))

@@ -66,7 +66,7 @@ export function cryptoOf({ pool, random, thread }: Context): object {
       thread.spend(costMs)
       return run()
     }
-  const charge = (data: string | ArrayBufferView): void =>
+  const charge = (data: string | ArrayBufferView | ArrayBufferLike): void =>
     thread.spend(costs.hashedByte * (typeof data === 'string' ? data.length : data.byteLength))
   const createHash = (algorithm: string): real.Hash => {
     const made = real.createHash(algorithm)

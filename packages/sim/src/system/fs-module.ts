@@ -80,7 +80,7 @@ function callsOf({ files, random, thread }: Context) {
     })
   const writeFile = (name: FileName, data: Data, { flag = 'w', mode }: WriteOptions = {}): void =>
     withFile(name, flag, mode, (fd) => {
-      for (let rest = bytesOf(data); rest.length > 0; ) rest = rest.subarray(files.write(fd, rest, undefined))
+      for (let rest = bytesOf(data); rest.length > 0;) rest = rest.subarray(files.write(fd, rest, undefined))
     })
   const rm = (path: PathLike, { force, recursive }: RemoveOptions = {}): void => {
     if (force && !files.exists(path)) return
@@ -279,7 +279,7 @@ class FileHandle {
 
   async writeFile(data: Data | AsyncIterable<Data>): Promise<void> {
     for await (const piece of typeof data === 'string' || ArrayBuffer.isView(data) ? [data] : data)
-      for (let rest = bytesOf(piece); rest.length > 0; ) rest = rest.subarray((await this.write(rest)).bytesWritten)
+      for (let rest = bytesOf(piece); rest.length > 0;) rest = rest.subarray((await this.write(rest)).bytesWritten)
   }
 
   appendFile = (data: Data): Promise<void> => this.writeFile(data)
@@ -323,7 +323,7 @@ function readStream(open: () => Promise<FileHandle>, options: StreamOptions = {}
   async function* pieces(): AsyncGenerator<Buffer> {
     const file = await open()
     try {
-      for (let at = start ?? 0; at <= end; ) {
+      for (let at = start ?? 0; at <= end;) {
         const room = Buffer.allocUnsafeSlow(Math.min(highWaterMark, end + 1 - at))
         const { bytesRead } = await file.read(room, { position: start === undefined ? null : at })
         if (bytesRead === 0) return

@@ -67,7 +67,7 @@ export class Inode {
 
   read(into: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(into.length, this.sizeBytes - position))
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = (position + done) % PAGE_BYTES
       const page = this.#cached.get(Math.floor((position + done) / PAGE_BYTES)) ?? ZEROS
       done += page.copy(into, done, at, Math.min(PAGE_BYTES, at + length - done))

@@ -46,7 +46,7 @@ function createSecureContext({ ca = '', cert, key }: Credentials = {}): Credenti
 /** Builds a chain as OpenSSL does, up to a trusted authority if it can. */
 function chainOf(shown: readonly X509Certificate[], trusted: readonly X509Certificate[]): readonly X509Certificate[] {
   const chain = shown.slice(0, 1)
-  for (let last = chain[0]; last !== undefined && !trusted.includes(last); ) {
+  for (let last = chain[0]; last !== undefined && !trusted.includes(last);) {
     const below: X509Certificate = last
     last = [...trusted, ...shown].find((one) => !chain.includes(one) && one.ca && below.checkIssued(one) && below.verify(one.publicKey))
     if (last) chain.push(last)

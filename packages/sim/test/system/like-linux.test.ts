@@ -47,7 +47,7 @@ async function connected({ net }: Builtins, options: ServerOpts = {}): Promise<{
 /** Reads to the end, and leaves the socket open. */
 async function textOf(socket: Socket): Promise<string> {
   const pieces: Buffer[] = []
-  await once(socket.on('data', (piece) => pieces.push(piece)).resume(), 'end')
+  await once(socket.on('data', (piece: Buffer) => pieces.push(piece)).resume(), 'end')
   return Buffer.concat(pieces).toString()
 }
 
@@ -311,7 +311,7 @@ describe.skipIf(process.platform !== 'linux').each(Object.entries(SYSTEMS))('%s'
         near.write('x')
         node.timers.setTimeout(() => order.push('timer'), 2)
         node.timers.clearTimeout(node.timers.setTimeout(() => order.push('cleared'), 1))
-        for (const untilMs = node.now() + 10; node.now() < untilMs; );
+        for (const untilMs = node.now() + 10; node.now() < untilMs;);
       }),
     )
     near.destroy()

@@ -35,7 +35,7 @@ export async function sealForPbft(
       `${quorum} of the ${members.length} members must have the history of the group: add fewer with the switch`,
     )
   const cards = await introductions.askAll([...new Set([...present, ...members])], signal)
-  for (const endMs = clock.monotonicMs() + LEADER_TIMEOUTS * retryMs; !driver.isEnded; ) {
+  for (const endMs = clock.monotonicMs() + LEADER_TIMEOUTS * retryMs; !driver.isEnded;) {
     const { leader } = driver.status()
     try {
       if (leader === driver.id)

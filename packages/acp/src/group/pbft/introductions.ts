@@ -103,7 +103,7 @@ export class Introductions implements Disposable {
     const missing = (): readonly NodeId[] => others.filter((member) => !cards.has(member))
     this.#answers.set(number, cards)
     try {
-      for (const endMs = clock.monotonicMs() + withinMs; missing().length > 0 && clock.monotonicMs() < endMs; ) {
+      for (const endMs = clock.monotonicMs() + withinMs; missing().length > 0 && clock.monotonicMs() < endMs;) {
         this.#send(missing(), writeTexts(this.#begin('question').varint(number), members))
         using round = new LinkedAbort(signal, this.#closing.signal)
         await this.#answered.until(() => missing().length === 0, clock, retryMs / QUESTIONS_PER_TIMEOUT, round.signal)

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { ByteWriter, Deferred, LinkedAbort, unlessAborted } from '@dwcp/base'
+import { ByteWriter, LinkedAbort, unlessAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { WantedSnapshot } from '../../pbft/catch-up.js'
 import type { Digest } from '../../pbft/data/message.js'
@@ -45,7 +45,9 @@ export class StateTransfer implements Disposable {
   readonly #leaving = new AbortController()
   /** The transfer to each member. Its next question replaces it. */
   readonly #serving = new Map<NodeId, AbortController>()
-  #awaited: { readonly from: NodeId; readonly frames: Deferred<FrameReader>; readonly done: Deferred } | undefined
+  #awaited:
+    | { readonly from: NodeId; readonly frames: PromiseWithResolvers<FrameReader>; readonly done: PromiseWithResolvers<void> }
+    | undefined
   #attempts = 0
 
   constructor(host: PbftHost) {
@@ -82,7 +84,7 @@ export class StateTransfer implements Disposable {
     for (let failures = 0; failures < sources.length && !this.#leaving.signal.aborted; failures += 1) {
       this.#attempts += 1
       const from = sources[this.#attempts % sources.length] ?? ''
-      const awaited = { from, frames: new Deferred<FrameReader>(), done: new Deferred() }
+      const awaited = { from, frames: Promise.withResolvers<FrameReader>(), done: Promise.withResolvers<void>() }
       this.#awaited = awaited
       this.#batcher.send(from, this.#address, writeDigest(new ByteWriter(), digest).u32(next).finish())
       try {

@@ -114,7 +114,7 @@ export class RaftMessenger implements Disposable {
   async sendSnapshot(message: Message, { state }: StoredSnapshot): Promise<void> {
     const { envelope, transport } = this.#host
     let takenBytes = 0
-    for (let fromBytes = -1; takenBytes > fromBytes; ) {
+    for (let fromBytes = -1; takenBytes > fromBytes;) {
       fromBytes = takenBytes
       const place = new ByteWriter().u64(fromBytes).finish()
       const head = Buffer.concat([...frame(encodeMessage(envelope, message)), ...frame(place)])

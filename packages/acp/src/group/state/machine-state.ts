@@ -74,7 +74,7 @@ export async function* partOf(name: string, state: StoredState): AsyncGenerator<
   await using frames = new FrameReader(state.read())
   const { names } = readHead(await frames.next())
   // The results and each machine's state end with an empty frame.
-  for (let left = 1 + names.indexOf(name); left > 0; ) if ((await frames.next()).length === 0) left -= 1
+  for (let left = 1 + names.indexOf(name); left > 0;) if ((await frames.next()).length === 0) left -= 1
   for (let bytes = await frames.next(); bytes.length > 0; bytes = await frames.next()) yield bytes
 }
 

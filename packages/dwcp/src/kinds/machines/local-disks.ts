@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { OwnedMap } from '@dwcp/ass'
-import { Deferred, disposable, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
+import { disposable, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
 import type { PageCodec } from '@dwcp/hde'
 import {
   type ArchiveOptions,
@@ -210,7 +210,7 @@ export class LocalDisks implements AsyncDisposable {
 
   /** Lists a stop as under way, until the result is disposed. */
   markStopping(workload: WorkloadId): Disposable {
-    const over = new Deferred()
+    const over = Promise.withResolvers<void>()
     this.stopping.set(workload, over.promise)
     return disposable(() => {
       this.stopping.delete(workload)

@@ -21,7 +21,6 @@ import type { FleetCalls } from '../../fleet/fleet-calls.js'
 import { type HeldSnapshots, RecordSchema } from '../../fleet/fleet-messages.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import { whyIneligible } from '../../fleet/node-filter.js'
-import { groupBy } from '../../group-by.js'
 import { RETRY_MS, VERIFY_BYTES_PER_SECOND } from '../../limits.js'
 import type { PeerDomains } from '../../links/peer-domains.js'
 import type { Rulebook } from '../../rulebook.js'
@@ -134,7 +133,7 @@ export class SnapshotCustody {
 
   problems(): readonly ReportedProblem[] {
     const damaged = [
-      ...groupBy(
+      ...Map.groupBy(
         this.#snapshots.filter(({ problem }) => problem !== undefined),
         ({ workload }) => workload,
       ),
@@ -166,7 +165,7 @@ export class SnapshotCustody {
         if (!all.some((one) => one.workload === workload)) all.push(...(await this.#store.list(workload)))
       const former = this.#records
       this.#snapshots = all
-      this.#records = [...groupBy(all, ({ workload }) => workload)].map(([workload, own]) => ({
+      this.#records = [...Map.groupBy(all, ({ workload }) => workload)].map(([workload, own]) => ({
         workload,
         names: own.map(({ name }) => name),
         takenMs: own.map(({ takenMs }) => takenMs),
@@ -217,8 +216,8 @@ export class SnapshotCustody {
   /** A damaged snapshot stays, and so does one of a deleted machine. */
   #due(): readonly Transfer[] {
     if (this.#snapshots.length === 0) return []
-    const newest = groupBy(this.#fleet?.disks.newest() ?? [], ({ id }) => id)
-    return [...groupBy(this.#snapshots, ({ workload }) => workload)].flatMap(([workload, own]) => {
+    const newest = Map.groupBy(this.#fleet?.disks.newest() ?? [], ({ id }) => id)
+    return [...Map.groupBy(this.#snapshots, ({ workload }) => workload)].flatMap(([workload, own]) => {
       const home = newest.get(workload)?.find((disks) => own.some((one) => belongsTo(one, disks)))
       if (home === undefined || home.node === this.#parts.options.id) return []
       const names = own.flatMap((one) => (one.problem === undefined && belongsTo(one, home) ? [one.name] : []))

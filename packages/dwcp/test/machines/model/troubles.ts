@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, statfsSync, watch } from 'node:fs'
 import { dirname } from 'node:path'
-import { Deferred, disposable, messageOf } from '@dwcp/base'
+import { disposable, messageOf } from '@dwcp/base'
 import { expect } from 'vitest'
 import type { Site } from '../tiny-machines.ts'
 import type { Command } from './commands.ts'
@@ -32,7 +32,7 @@ export function fillDisk({ directory }: Site, leftKib: number): Disposable {
 
 /** Resolves when the sites have changed so many files of machines, which finds the steps of a command on a host of any speed. */
 async function afterChanges(sites: readonly Site[], count: number, over: Promise<unknown>): Promise<void> {
-  const reached = new Deferred()
+  const reached = Promise.withResolvers<void>()
   let left = count
   const folders = sites.flatMap(({ directory }) => [directory, dirname(directory)]).filter(existsSync)
   const watchers = folders.map((folder) => watch(folder, () => --left === 0 && reached.resolve()))

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BufferPool } from './buffer-pool.js'
 
 const LENGTH_BYTES = 8
 
-test('a buffer has one holder at a time, comes back into use, and no more are kept than was said', () => {
+test('a buffer has one holder at a time, comes back into use, and no more are kept than was said', async () => {
   const steps = fc.array(fc.record({ takes: fc.boolean(), which: fc.nat(), twice: fc.boolean() }), { maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.nat(4), (actions, mostSpare) => {
       const buffers = new BufferPool(LENGTH_BYTES, mostSpare)
       const held: ArrayBuffer[] = []

@@ -15,7 +15,7 @@ export function union(first: Uint32Array, second: Uint32Array): Uint32Array {
   if (first.length === 0) return second
   const merged = new Uint32Array(first.length + second.length)
   let length = 0
-  for (let left = 0, right = 0; left < first.length || right < second.length; ) {
+  for (let left = 0, right = 0; left < first.length || right < second.length;) {
     const page = Math.min(first[left] ?? Number.POSITIVE_INFINITY, second[right] ?? Number.POSITIVE_INFINITY)
     if (first[left] === page) left++
     if (second[right] === page) right++

@@ -69,7 +69,7 @@ export async function* announcedRuns(
   { pages, source }: { readonly source: PageSource; readonly pages: Uint32Array },
   announcement: readonly Uint8Array[],
 ): AsyncGenerator<Uint8Array> {
-  for (let left = pages; left.length > 0; ) {
+  for (let left = pages; left.length > 0;) {
     yield* announcement
     left = left.subarray((await pipe.send(source, { pages: left })).pages.length)
   }

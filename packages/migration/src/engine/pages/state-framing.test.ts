@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { frameHeader, readFrames } from './state-framing.ts'
 
@@ -32,7 +32,7 @@ describe('the state stream', () => {
 
   test('gives back the frames, however the stream was cut', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(fc.uint8Array({ maxLength: 50 })), fc.array(fc.nat(20)), async (frames, cuts) => {
+      fc.property(fc.array(fc.uint8Array({ maxLength: 50 })), fc.array(fc.nat(20)), async (frames, cuts) => {
         expect(await collect(readFrames(pieces(Buffer.concat(frames.map(framed)), cuts), 50))).toEqual(frames)
       }),
     ))

@@ -37,7 +37,7 @@ export async function* readPieces(client: NbdClient, changed: AsyncIterable<Chan
   for await (const { isZero, ...part } of changed) {
     if (isZero && keepsZeros) yield [part]
     const end = part.offsetBytes + part.lengthBytes
-    for (let position = part.offsetBytes; !isZero && position < end; ) {
+    for (let position = part.offsetBytes; !isZero && position < end;) {
       // Pieces end at the same places in each archive, so that a delta finds them again.
       const lengthBytes = Math.min(end - position, PIECE_BYTES - (position % PIECE_BYTES))
       const range = { offsetBytes: position, lengthBytes }

@@ -22,7 +22,7 @@ vi.mock('node:fs/promises', async (original) => {
     rename: (...call: Parameters<typeof real.rename>) => real.rename(...call).then(watch.onStep),
     // A medium that rots changes no time of a file, as the write of a test does.
     stat: async (...call: Parameters<typeof real.stat>) =>
-      Object.assign(await real.stat(...call), watch.hidesTimes && { ctimeNs: 0n, mtimeNs: 0n, ctimeMs: 0, mtimeMs: 0 }),
+      Object.assign((await real.stat(...call)) as object, watch.hidesTimes && { ctimeNs: 0n, mtimeNs: 0n, ctimeMs: 0, mtimeMs: 0 }),
     rm: (...call: Parameters<typeof real.rm>) => real.rm(...call).then(watch.onStep),
   }
 })

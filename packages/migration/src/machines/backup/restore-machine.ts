@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { Deferred, disposable, messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
+import { disposable, messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
 import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
@@ -132,7 +132,7 @@ export async function restoreMachine(
 
 function claimStage({ directory }: MachineFiles, id: WorkloadId): Disposable {
   if (staging.has(directory)) throw machineError('ERR_MACHINE_STATE', `${id} is being restored already: wait for that`)
-  const over = new Deferred()
+  const over = Promise.withResolvers<void>()
   staging.set(directory, over.promise)
   return disposable(() => {
     staging.delete(directory)

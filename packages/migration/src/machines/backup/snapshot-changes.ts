@@ -43,7 +43,7 @@ async function differing(piece: Piece, former: Extent): Promise<readonly Piece[]
   }
   const runs: Piece[] = []
   for (let first = 0, end = 0; first < lengthBytes; first = end + PAGE_BYTES) {
-    for (end = first; end < lengthBytes && !isSameAt(end); ) end += PAGE_BYTES
+    for (end = first; end < lengthBytes && !isSameAt(end);) end += PAGE_BYTES
     const run = bytes.subarray(first, end)
     if (run.length > 0) runs.push({ offsetBytes: offsetBytes + first, lengthBytes: run.length, bytes: run })
   }

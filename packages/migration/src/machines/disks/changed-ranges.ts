@@ -85,7 +85,7 @@ export async function* markedRanges(
     const endBytes = marked.offsetBytes + marked.lengthBytes
     if (marked.lengthBytes < TRIMMED_BYTES) yield { ...marked, isZero: false }
     else
-      for (let offsetBytes = marked.offsetBytes; offsetBytes < endBytes; ) {
+      for (let offsetBytes = marked.offsetBytes; offsetBytes < endBytes;) {
         const first = await (await marks.allocation()).firstPart({ offsetBytes, lengthBytes: endBytes - offsetBytes })
         yield { offsetBytes, lengthBytes: first.lengthBytes, isZero: !hasData(first.flags) }
         offsetBytes += first.lengthBytes

@@ -36,7 +36,7 @@ export async function digestOfContent(path: string, { pace }: CopyCheck): Promis
   try {
     for await (const { fileOffsetBytes: offset, lengthBytes: length, offsetBytes: start } of mapImage(path, 'qcow2')) {
       if (offset === undefined) return undefined
-      for (let at = start; at < start + length; ) {
+      for (let at = start; at < start + length;) {
         turnTo(Math.floor(at / CHUNK_BYTES))
         const bytes = Math.min(start + length - at, CHUNK_BYTES - (at % CHUNK_BYTES))
         await file.read(chunk, at % CHUNK_BYTES, bytes, offset + at - start)

@@ -214,7 +214,7 @@ export class RunningCommand {
 
 function take(stream: Readable | undefined): Buffer {
   const pieces: Buffer[] = []
-  for (let bytes = 0; bytes < READ_BYTES; ) {
+  for (let bytes = 0; bytes < READ_BYTES;) {
     const piece: Buffer | null | undefined = stream?.read()
     if (!piece) break
     pieces.push(piece)

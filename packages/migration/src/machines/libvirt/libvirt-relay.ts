@@ -4,7 +4,7 @@ import { statSync } from 'node:fs'
 import { chmod, rm } from 'node:fs/promises'
 import { createServer, type Socket } from 'node:net'
 import { resolve } from 'node:path'
-import { checkFunction, checkObject, checkSignal, checkString, Deferred, LinkedAbort, messageOf, onAbort, unlessAborted } from '@dwcp/base'
+import { checkFunction, checkObject, checkSignal, checkString, LinkedAbort, messageOf, onAbort, unlessAborted } from '@dwcp/base'
 import {
   type Clock,
   type Digest,
@@ -141,7 +141,7 @@ export class LibvirtRelay implements Disposable {
       progress = { ...progress, ...news }
       options.onProgress?.(progress)
     }
-    const memory = new Deferred<Socket>()
+    const memory = Promise.withResolvers<Socket>()
     const disks: Promise<void>[] = []
     const onDisk = (socket: Socket): void => {
       const key = replyKey(to, token, disks.length)

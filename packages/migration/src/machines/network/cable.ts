@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { Deferred } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { NO_DATA, splitFrames } from './packets.js'
 
@@ -44,7 +43,7 @@ export class Cable {
   state: CableState = 'waiting'
   readonly #ends: CableEnds
   readonly #closing = new AbortController()
-  readonly #connected = new Deferred()
+  readonly #connected = Promise.withResolvers<void>()
   #socket: Socket | undefined
   #isReading = false
   #rest = NO_DATA

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
-import { codeOf, Deferred, messageOf, SerialQueue, unlessAborted, writeAddress } from '@dwcp/base'
+import { codeOf, messageOf, SerialQueue, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Clock, DoorStatus, WorkloadId } from '@dwcp/interface'
 import { GATEWAY, type PublishedPort, parsePort } from './addresses.js'
 import { InnerSocket } from './inner-socket.js'
@@ -111,7 +111,7 @@ export class Door {
     const { send } = this.#parts
     const flow = this.#freeFlow(guestPort)
     const seq = this.#nextSyn()
-    const answer = new Deferred<Segment>()
+    const answer = Promise.withResolvers<Segment>()
     this.#probes.set(
       keyOf(flow),
       (segment) => segment.flags & (SYN | RST) && segment.flags & ACK && segment.ack === (seq + 1) >>> 0 && answer.resolve(segment),

@@ -54,12 +54,12 @@ export async function* dataRangesOf(
   stepBytes: number = BLOCK_BYTES,
 ): AsyncGenerator<DiskRange, void, undefined> {
   let nextBytes = fromBytes
-  for (let describedBytes = fromBytes; describedBytes < endBytes; ) {
+  for (let describedBytes = fromBytes; describedBytes < endBytes;) {
     for (const extent of await client.extents({ offsetBytes: describedBytes, lengthBytes: endBytes - describedBytes }, false)) {
       describedBytes = extent.offsetBytes + extent.lengthBytes
       if (!hasData(extent.flags)) continue
       const lastBytes = Math.min(endBytes, Math.ceil(describedBytes / stepBytes) * stepBytes)
-      for (nextBytes = Math.max(nextBytes, extent.offsetBytes - (extent.offsetBytes % stepBytes)); nextBytes < lastBytes; ) {
+      for (nextBytes = Math.max(nextBytes, extent.offsetBytes - (extent.offsetBytes % stepBytes)); nextBytes < lastBytes;) {
         const range = { offsetBytes: nextBytes, lengthBytes: Math.min(MAX_WRITE_BYTES, lastBytes - nextBytes) }
         nextBytes += range.lengthBytes
         yield range

@@ -91,7 +91,7 @@ async function* compared(
     if (sockets.length === 0) sockets.push(...(await openExportForPipe(qemu, name, signal, pipe.threads)))
     return { pipe, disk, source: nbdSource(sockets, diskRefusal), pages: Uint32Array.from(gathered.splice(0)) }
   }
-  for (let fromBytes = 0; fromBytes < sizeBytes; ) {
+  for (let fromBytes = 0; fromBytes < sizeBytes;) {
     const data = await nextData(client, fromBytes, sizeBytes)
     const { endBytes, hashes, isStrong = false, offsets, takesRuns } = await askHashes({ disk, fromBytes, data })
     const hash = await blockHashOf(isStrong)

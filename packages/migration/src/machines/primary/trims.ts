@@ -150,7 +150,7 @@ export class Trims {
   async #giveBack(ranges: readonly DiskRange[], written: WrittenBlocks): Promise<void> {
     for (let first = 0, end = 0; first < ranges.length; await sleep(STOP.restMs, undefined, { signal: this.#signal, ref: false })) {
       let bytes = 0
-      for (end = first; end < Math.min(ranges.length, first + STOP.ranges) && bytes < STOP.bytes; ) bytes += ranges[end++]?.lengthBytes ?? 0
+      for (end = first; end < Math.min(ranges.length, first + STOP.ranges) && bytes < STOP.bytes;) bytes += ranges[end++]?.lengthBytes ?? 0
       const some = ranges.slice(first, end)
       if (await this.#hold(() => this.#clear(written.outside(some)))) first = end
     }

@@ -26,7 +26,7 @@ export async function* readEntries(path: string): AsyncGenerator<Uint8Array, voi
   try {
     const { size } = await file.stat()
     const read = async (length: number, at: number): Promise<Buffer> => (await file.read(Buffer.alloc(length), 0, length, at)).buffer
-    for (let at = 0; at + HEAD_BYTES <= size; ) {
+    for (let at = 0; at + HEAD_BYTES <= size;) {
       const head = await read(HEAD_BYTES, at)
       const length = head.readUInt32BE()
       const batch = await read(Math.min(length, MAX_BATCH_BYTES), at + HEAD_BYTES)

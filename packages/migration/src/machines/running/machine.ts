@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, messageOf, onAbort, processorMsOf, unlessLate } from '@dwcp/base'
+import { messageOf, onAbort, processorMsOf, unlessLate } from '@dwcp/base'
 import {
   type ArchiveOptions,
   type ArchiveSink,
@@ -69,7 +69,7 @@ export class Machine implements HostedWorkload {
   #definition: MachineDefinition
   readonly #files: MachineFiles
   readonly #qemu: QemuProcess
-  readonly #end = new Deferred<HostedEnd>()
+  readonly #end = Promise.withResolvers<HostedEnd>()
   readonly #condition: GuestCondition
   readonly #restarts: RestartWatch | undefined
   readonly #versions: VersionWatch | undefined

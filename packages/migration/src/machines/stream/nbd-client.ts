@@ -88,7 +88,7 @@ export class NbdClient implements Disposable {
     for (const [type, data] of [...options, [OPTION.go, go] as const])
       hello.raw(Buffer.from('IHAVEOPT')).u32(type).u32(data.length).raw(data)
     socket.write(hello.finish())
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const reply = await input.read(20)
       const data = await input.read(reply.readUInt32BE(16))
       const asked = reply.readUInt32BE(8)
@@ -163,7 +163,7 @@ export class NbdClient implements Disposable {
   /** Yields the parts of a range, each with its flags. The range must lie within the disk. */
   async *parts({ lengthBytes, offsetBytes }: DiskRange, isInMemory = false): AsyncGenerator<Extent> {
     const endBytes = offsetBytes + lengthBytes
-    for (let atBytes = offsetBytes; atBytes < endBytes; ) {
+    for (let atBytes = offsetBytes; atBytes < endBytes;) {
       for (const extent of await this.extents({ offsetBytes: atBytes, lengthBytes: endBytes - atBytes }, isInMemory)) {
         const part = { ...extent, lengthBytes: Math.min(extent.lengthBytes, endBytes - atBytes) }
         atBytes += part.lengthBytes
@@ -196,7 +196,7 @@ export class NbdClient implements Disposable {
   }
 
   async #replies(count: number, readPayload?: (cookie: number, length: number) => Promise<void>): Promise<void> {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const head = await this.#input.read(16)
       const isSimple = head.readUInt32BE() === SIMPLE_REPLY_MAGIC
       if (isSimple && head.readUInt32BE(4) !== 0) throw diskError(head.readUInt32BE(4))

@@ -10,7 +10,7 @@ export async function* readAhead(
   interrupt: () => void,
 ): AsyncGenerator<StateChunk, void, undefined> {
   try {
-    for (let next = await chunks.next(); !next.done; ) {
+    for (let next = await chunks.next(); !next.done;) {
       const early = next.value.kind === 'pages' ? chunks.next() : undefined
       // It is awaited in its turn. If the engine leaves earlier, nobody needs to know of a failure.
       early?.catch(() => undefined)

@@ -64,7 +64,7 @@ export class SocketReader {
     if (ready === 0 && (this.#pieces[0]?.length ?? 0) >= length) this.bytes = this.#shift(Number.POSITIVE_INFINITY)
     else {
       const joined = Buffer.allocUnsafe(length)
-      for (let filled = this.bytes.copy(joined, 0, this.at); filled < length; ) filled += this.#shift(length - filled).copy(joined, filled)
+      for (let filled = this.bytes.copy(joined, 0, this.at); filled < length;) filled += this.#shift(length - filled).copy(joined, filled)
       this.bytes = joined
     }
     this.at = 0
@@ -96,7 +96,7 @@ export class SocketReader {
 
   /** Fills `target` with the next bytes. */
   async readInto(target: Buffer): Promise<void> {
-    for (let filled = 0; filled < target.length; ) {
+    for (let filled = 0; filled < target.length;) {
       if (!this.has(1)) await this.need(1)
       const copied = this.bytes.copy(target, filled, this.at)
       this.at += copied

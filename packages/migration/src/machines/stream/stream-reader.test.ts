@@ -6,7 +6,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import type { PagePipe } from '@dwcp/interface'
 import { loadBlake3 } from '@dwcp/native-rdma/hash'
 import { openPipe, openPlacedPages, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { reusedBuffers } from './socket-reader.ts'
 import { PAGE_BYTES, regionOf } from './stream-format.ts'
@@ -115,7 +115,7 @@ for (const [path, pass] of [
       const write = fc.tuple(fc.nat(603), fc.nat(3))
       const passes = fc.array(fc.array(write, { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
       await fc.assert(
-        fc.asyncProperty(passes, fc.integer({ min: 1000, max: 70_000 }), async (all, pieceBytes) => {
+        fc.property(passes, fc.integer({ min: 1000, max: 70_000 }), async (all, pieceBytes) => {
           const expected = new Uint8Array(604)
           for (const [page, fill] of all.flat()) expected[page] = fill
           const first = await pass(streamOf(all), pieceBytes)
@@ -210,7 +210,7 @@ describe.runIf(pipeBackend().kind === 'native')('with pages that the target has 
     const later = fc.array(fc.array(fc.tuple(fc.nat(603), fc.nat(2)), { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
     const target = fc.record({ step: fc.integer({ min: 20, max: 700 }), heldFrom: fc.nat(600), givesUpAt: fc.constantFrom(600, 600, 250) })
     await fc.assert(
-      fc.asyncProperty(memory, memory, later, target, async (first, disk, passes, options) => {
+      fc.property(memory, memory, later, target, async (first, disk, passes, options) => {
         const all = [[...first.entries()], ...passes]
         disk.fill(0, 600)
         const expected = new Uint8Array(604)

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { afterPromises, ByteWriter, Deferred, guarded, messageOf, OwnTime, onAbort, unlessLate } from '@dwcp/base'
+import { afterPromises, ByteWriter, guarded, messageOf, OwnTime, onAbort, unlessLate } from '@dwcp/base'
 import { type DwcpError, silentLogger, systemClock } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import { forThreads } from '../module/shared-modules.js'
@@ -83,11 +83,11 @@ export class WorkerThread {
   readonly #runtime: WasmRuntime
   readonly #workload: string
   /** Resolves when the thread has ended, or is free for another workload. */
-  readonly #gone = new Deferred<true>()
+  readonly #gone = Promise.withResolvers<true>()
   /** Resolves when the thread has loaded its modules. To terminate it before can abort the whole process. */
-  readonly #started = new Deferred()
+  readonly #started = Promise.withResolvers<void>()
   /** Resolves when the thread has answered {@link CLEAR}, or has ended. */
-  #clearing: Deferred<true> | undefined
+  #clearing: PromiseWithResolvers<true> | undefined
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
   ended: Promise<WorkloadEnd>
   /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
@@ -216,7 +216,7 @@ export class WorkerThread {
 
   async #clear(): Promise<void> {
     if (this.#clearing === undefined) this.#post(CLEAR)
-    this.#clearing ??= new Deferred()
+    this.#clearing ??= Promise.withResolvers()
     // A busy process would otherwise end the threads whose answers it has yet to read, and be busier still with starting new ones.
     const time = new OwnTime(systemClock)
     const waited = time.stopwatch()

@@ -248,7 +248,7 @@ export class HeapObjects {
       this.#named.sort()
     }
     const wanted = BigInt(object)
-    for (let low = 0, high = this.#named.length; low < high; ) {
+    for (let low = 0, high = this.#named.length; low < high;) {
       const middle = (low + high) >>> 1
       const entry = this.#named[middle] ?? 0n
       if (entry >> 32n === wanted) return heap.text(Number(BigInt.asUintN(32, entry)))

@@ -72,7 +72,7 @@ export async function stateOfFile(path: string, limits: WasmLimits): Promise<Che
 async function* framesOf(file: FileHandle, limits: WasmLimits | undefined): AsyncGenerator<Frame> {
   const { size } = await file.stat()
   const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : maxPartBytes(limits)
-  for (let at = 0; at < size; ) {
+  for (let at = 0; at < size;) {
     const head = await read(file, at, HEAD_BYTES)
     const lengthBytes = head.length < LENGTH_BYTES ? size : head.readUInt32BE()
     const startBytes = at + LENGTH_BYTES

@@ -75,7 +75,7 @@ export async function recover(
     // Tracking begins before the replay, because the pages that it writes belong to the next checkpoint.
     await thread.call('record', { failure, refused })
     const startedMs = performance.now()
-    for (let left = records; left.length > 0; ) {
+    for (let left = records; left.length > 0;) {
       const batch = firstBatch(left).map(({ data }) => data)
       await thread.call('replay', batch)
       left = left.slice(batch.length)

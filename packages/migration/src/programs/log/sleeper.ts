@@ -1,4 +1,4 @@
-import { Deferred, TIMER_MS_MAX } from '@dwcp/base'
+import { TIMER_MS_MAX } from '@dwcp/base'
 import type { LogRecord, WorkloadSleep } from '@dwcp/interface'
 import { decodeHostState, encodeHostState } from '../worker/host-state.js'
 import { decodeRecord, kindOf, RECORD_KINDS, sleepRecord, sleepStepMs } from '../worker/record-format.js'
@@ -33,7 +33,7 @@ export class Sleeper implements WorkloadSleep {
   hasBase = true
   readonly #disk: LocalDisk
   readonly #mark: SleepMark
-  readonly #ended = new Deferred()
+  readonly #ended = Promise.withResolvers<void>()
   readonly #stats: WasmStats
   /** When the program wants to run again, on its own clock. */
   readonly #wakeMs: number

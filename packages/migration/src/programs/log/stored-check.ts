@@ -98,7 +98,7 @@ async function requireBytes(files: StoredFiles, hash: Hash, { pace, signal }: Co
         for await (const run of copyRuns(part.local.source, undefined, { pages: part.local.pages, threads: 1, signal }))
           await takeHashes(run.pages, run.hashes)
       if (part.kind !== 'module') continue
-      const sha256 = Buffer.from(await subtle.digest('SHA-256', part.module)).toString('hex')
+      const sha256 = Buffer.from(await subtle.digest('SHA-256', part.module.slice())).toString('hex')
       if (!first.state.program.startsWith(`sha-256:${sha256}`)) throw invalidState('its module has changed')
       await pace(part.module.length)
     }

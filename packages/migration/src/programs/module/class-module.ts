@@ -123,7 +123,7 @@ function importsOf(module: Uint8Array): string[] {
 
 function* sectionsOf(module: Uint8Array, wanted: number): Generator<ModuleReader> {
   const reader = new ModuleReader(module)
-  for (reader.take(HEAD_BYTES); !reader.isAtEnd; ) {
+  for (reader.take(HEAD_BYTES); !reader.isAtEnd;) {
     const id = reader.u8()
     const content = reader.section(reader.index())
     if (id === wanted) yield content

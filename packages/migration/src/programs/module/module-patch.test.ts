@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { isDwcpError } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { assemble, exported, F32, F64, I32, I64, i32Const, u32 } from '../../../test/assembler.ts'
 import { type BundledWorkload, workloadPath } from '../driver/bundled-programs.js'
@@ -45,12 +45,12 @@ test('mutable globals that the module hides are read and set, constant ones are 
   expect(exports[patchedGetter(4)]).toBeUndefined()
 })
 
-test('every bit of a number survives, the payload of a signalling NaN too', () => {
+test('every bit of a number survives, the payload of a signalling NaN too', async () => {
   const exports = instance(assemble({ globals: GLOBALS }))
   const bits: readonly (number | bigint)[] = [-2147483648, -(2n ** 63n), 0x7fa12345, 0x7ff4000000abcdefn]
   for (const [position, value] of bits.entries()) call(exports, patchedSetter(position), value)
   expect(bits.map((_, position) => call(exports, patchedGetter(position)))).toEqual(bits)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer(), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (word, wide) => {
       call(exports, patchedSetter(2), word)
       call(exports, patchedSetter(3), wide)
@@ -109,7 +109,7 @@ test.each(bundled)(
     let accepted = 0
     let refused = 0
     const damage = fc.array(fc.tuple(fc.nat(module.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 })
-    fc.assert(
+    await fc.assert(
       fc.property(damage, (changes) => {
         const damaged = module.slice()
         for (const [offset, value] of changes) damaged[offset] = value

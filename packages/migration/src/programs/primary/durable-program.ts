@@ -1,4 +1,4 @@
-import { codeOf, Deferred, SerialQueue, unlessAborted } from '@dwcp/base'
+import { codeOf, SerialQueue, unlessAborted } from '@dwcp/base'
 import type {
   AddDiskOptions,
   Digest,
@@ -56,7 +56,7 @@ export class DurableProgram implements DurableWorkload {
   readonly #checkpointer: Checkpointer
   /** Whatever reads or writes a checkpoint, or replaces the instance. */
   readonly #tasks = new SerialQueue()
-  readonly #finished = new Deferred<WorkloadEnd>()
+  readonly #finished = Promise.withResolvers<WorkloadEnd>()
   readonly #ending = new AbortController()
   readonly #files = new SerialQueue()
   readonly #cycle: SleepCycle

@@ -35,7 +35,7 @@ export async function* exportWithLog(
     yield* logChunks({ kind: 'checkpoint', end, memoryDigest, host: state.host })
   }
   function* recordChunks(): Iterable<StateChunk> {
-    for (const left = unsent.take().filter(({ index }) => index > checkpointIndex); left.length > 0; )
+    for (const left = unsent.take().filter(({ index }) => index > checkpointIndex); left.length > 0;)
       yield* logChunks({ kind: 'records', records: left.splice(0, firstBatch(left).length) })
   }
   let end: Promise<LogEndState> | undefined

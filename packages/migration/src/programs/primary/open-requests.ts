@@ -1,4 +1,3 @@
-import { Deferred } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import type { WasmRequestOptions } from '../driver/worker-thread.js'
 import { chainStartOf } from '../module/call-chain.js'
@@ -22,7 +21,7 @@ interface OpenRequestsOptions {
 interface HeldBack {
   readonly chainMs: number
   /** What the requests of each client wait for. */
-  readonly clients: Map<string, Deferred>
+  readonly clients: Map<string, PromiseWithResolvers<void>>
   bytes: number
 }
 
@@ -83,7 +82,7 @@ export class OpenRequests {
   #turnOf({ client, payload }: WorkloadRequest, heldBack: HeldBack, options: Progress | undefined): Promise<void> {
     const { chainMs, clients } = heldBack
     const name = clientOfLane(client)
-    const turn = clients.get(name) ?? new Deferred()
+    const turn = clients.get(name) ?? Promise.withResolvers<void>()
     const startMs = chainStartOf(payload)
     // An empty request asks for the number of shards, which a class has to know before its first call.
     if (payload.length > 0 && (startMs === undefined || startMs > chainMs)) {

@@ -84,7 +84,7 @@ export class Heap {
     const { heapBytes } = this
     const bytes = this.#view()
     let sum = 0
-    for (let at = bytes.readUInt32LE(FIRST_BLOCK_AT) - 8; at >= 0 && at + 8 <= heapBytes; ) {
+    for (let at = bytes.readUInt32LE(FIRST_BLOCK_AT) - 8; at >= 0 && at + 8 <= heapBytes;) {
       const head = bytes.readUInt32LE(at + 4)
       const lengthBytes = head - (head % 8)
       if (lengthBytes < 16) break

@@ -116,7 +116,7 @@ export class Spools {
   #drain({ stream, first }: { stream: string; first: Buffer }, read: (position: number) => Buffer | undefined): Spool | undefined {
     const pieces = new Map<number, Buffer>()
     const hash = createHash('sha256').update(first)
-    for (let lengthBytes = first.length; lengthBytes <= this.#maxBytes; ) {
+    for (let lengthBytes = first.length; lengthBytes <= this.#maxBytes;) {
       const piece = read(lengthBytes)
       if (piece === undefined || !beginsWith(piece, 'B[')) return undefined
       const pieceBytes = piece.length - piece.indexOf(0) - 1

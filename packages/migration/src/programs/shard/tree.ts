@@ -97,7 +97,7 @@ export class Tree {
 
   /** Gives the place of a key in its leaf, and adds the inner nodes above it to `path`. */
   #find(key: Uint8Array, path: Step[]): Step {
-    for (let block = ROOT; path.length <= MAX_DEPTH; ) {
+    for (let block = ROOT; path.length <= MAX_DEPTH;) {
       const node = this.#memory.block(block)
       const index = search(node, key)
       if (!isInner(node)) return [block, index]

@@ -1,5 +1,5 @@
 import { isDwcpError, KEY_LANE } from '@dwcp/interface'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ClientRequests, type MailboxLimits, type MailboxState } from './client-requests.js'
 import { GENERATION_CLIENTS } from './forgotten-clients.js'
@@ -90,12 +90,12 @@ test('a request that the program skips is answered with nothing', () => {
   expect(clientRequests.reply(bytes(9))).toBeUndefined()
 })
 
-test('wherever it moves in between, each request is done exactly once', () => {
+test('wherever it moves in between, each request is done exactly once', async () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant('ask' as const), client: fc.constantFrom('a', 'b', 'c'), step: fc.constantFrom(0, 1) }),
     fc.record({ kind: fc.constantFrom('admit' as const, 'receive' as const, 'reply' as const, 'move' as const) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
       let clientRequests = new ClientRequests(LIMITS)
       const next = new Map<string, number>()

@@ -1,6 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { opaqueParts, PartJoiner } from '../state-parts.js'
 import type { MailboxLimits } from './client-requests.js'
@@ -69,9 +69,9 @@ test('a state that is no state, or past a bound, is refused', () => {
   }
 })
 
-test('no damage leads to anything but a state or a refusal', () => {
+test('no damage leads to anything but a state or a refusal', async () => {
   const bytes = encodeHostState(STATE)
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 }),
       fc.nat(bytes.length),

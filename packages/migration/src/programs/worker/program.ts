@@ -224,7 +224,7 @@ export class Program {
     this.restore({ ...former, globals, memoryPages, ...(secret && { secret }), begun: false, more: true })
     if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + former.sinceMs, Date.now())
     const entering: Uint8Array[] = []
-    for (const reader = new ByteReader(parts, invalidState); !reader.isAtEnd; ) entering.push(reader.take(reader.varint()))
+    for (const reader = new ByteReader(parts, invalidState); !reader.isAtEnd;) entering.push(reader.take(reader.varint()))
     this.#entering = []
     this.#guarded(() => {
       this.#begin()

@@ -28,7 +28,7 @@ export function writeRequest(
 
 /** The payloads are views of the batch. */
 export function readRequests(batch: Uint8Array, take: (call: number, request: WorkloadRequest) => void): void {
-  for (const from = readerOf(batch); !from.isAtEnd; ) {
+  for (const from = readerOf(batch); !from.isAtEnd;) {
     take(from.varint(), {
       client: from.utf8(from.varint()),
       sequence: from.varint(),
@@ -58,5 +58,5 @@ export function readRecord(payload: Uint8Array): { readonly busyMs: number; read
 
 /** Each payload has a buffer of its own. */
 export function readAnswers(batch: Uint8Array, take: (call: number, payload: Uint8Array) => void): void {
-  for (const from = readerOf(batch); !from.isAtEnd; ) take(from.varint(), from.take(from.varint()).slice())
+  for (const from = readerOf(batch); !from.isAtEnd;) take(from.varint(), from.take(from.varint()).slice())
 }

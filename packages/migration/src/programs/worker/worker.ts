@@ -46,7 +46,7 @@ function serve(port: MessagePort, mailbox: SharedMailbox, hash: Hash): (message:
   /** Whether the main thread waits at the mailbox. That ends when anything else is posted, which answers must not overtake. */
   let isAtMailbox = false
   let posted = 0
-  const send = (message: WorkerMessage | Uint8Array, transfer: readonly ArrayBuffer[] = []): void => {
+  const send = (message: WorkerMessage | Uint8Array, transfer: ArrayBuffer[] = []): void => {
     posted++
     // The port may belong to another workload by now.
     if (!isCleared) port.postMessage(message, transfer)
@@ -57,7 +57,7 @@ function serve(port: MessagePort, mailbox: SharedMailbox, hash: Hash): (message:
     answers = undefined
     isAtMailbox = false
   }
-  const post = (message: WorkerMessage, transfer: readonly ArrayBuffer[] = []): void => {
+  const post = (message: WorkerMessage, transfer: ArrayBuffer[] = []): void => {
     postAnswers()
     send(message, transfer)
   }
@@ -126,7 +126,7 @@ function serve(port: MessagePort, mailbox: SharedMailbox, hash: Hash): (message:
 }
 
 /** Buffers with pages are transferred and not copied. */
-function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] {
+function transferOf(name: CommandName, result: unknown): ArrayBuffer[] {
   if (name !== 'copy' && name !== 'copyRest' && name !== 'write' && name !== 'nextBatch') return []
   const bytes = result instanceof Object && 'bytes' in result ? result.bytes : result
   return bytes instanceof Uint8Array && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []

@@ -32,7 +32,7 @@ export function decodeZstd(
       ? tooLarge('a zstd frame', maxBytes, 'it decodes to more')
       : corrupt('a zstd frame', 'its blocks hold more than it declares')
   const content = new Content(frame, allocate('zstd', capacity), prefix, overflow, start)
-  for (let at = shape.blocksStart; at < shape.blocksEnd; ) {
+  for (let at = shape.blocksStart; at < shape.blocksEnd;) {
     const header = (frame[at] ?? 0) | ((frame[at + 1] ?? 0) << 8) | ((frame[at + 2] ?? 0) << 16)
     const size = header >>> 3
     at += 3

@@ -36,7 +36,7 @@ export function readZstdFrame(frame: Uint8Array, dictionaryId = 0): ZstdFrame | 
   const contentBytes = readContentBytes(view, sizeAt, sizeBytes)
 
   let boundBytes = 0
-  for (let at = blocksStart; at + 3 <= frame.length; ) {
+  for (let at = blocksStart; at + 3 <= frame.length;) {
     const header = view.getUint16(at, true) | (view.getUint8(at + 2) << 16)
     const kind = (header >> 1) & 3
     const size = header >>> 3

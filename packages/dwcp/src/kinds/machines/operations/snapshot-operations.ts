@@ -3,7 +3,6 @@ import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/inte
 import * as v from 'valibot'
 import type { CopyFinding } from '../../../durable/copy-types.js'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
-import { groupBy } from '../../../group-by.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
@@ -172,7 +171,7 @@ export async function verifySnapshots(wanted: WorkloadId | undefined, context: O
     }
     return findings
   }
-  const byNode = groupBy([...held, ...published.filter(({ node }) => unanswered.includes(node))], ({ node }) => node)
+  const byNode = Map.groupBy([...held, ...published.filter(({ node }) => unanswered.includes(node))], ({ node }) => node)
   return (await Promise.all([...byNode].map(([node, own]) => verifyOn(node, new Set(own.map(({ workload }) => workload)))))).flat()
 }
 

@@ -1,6 +1,6 @@
 // What one node does for an order about snapshots. It fetches the archive that it needs from the node that has it, as a backup does.
 import { randomUUID } from 'node:crypto'
-import { Deferred, messageOf, sleep, withoutUndefined } from '@dwcp/base'
+import { messageOf, sleep, withoutUndefined } from '@dwcp/base'
 import {
   type ArchiveStore,
   DwcpError,
@@ -299,7 +299,7 @@ async function withArchive<T>(
   { fleet, progress, signal }: Work,
   use: (archive: StoredBytes) => Promise<T>,
 ): Promise<T> {
-  const drained = new Deferred()
+  const drained = Promise.withResolvers<void>()
   async function* counted(bytes: StoredBytes): AsyncGenerator<Uint8Array> {
     for await (const piece of bytes) {
       signal.throwIfAborted()

@@ -2,7 +2,6 @@
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Snapshot, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { groupBy } from '../../../group-by.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { Count, Text } from '../../../operations/entry/schemas.js'
@@ -87,7 +86,7 @@ export async function surveySnapshots(
   const rankOf = ({ node, problem, workload: id }: Snapshot & { readonly node: NodeId }): number =>
     problem !== undefined ? 2 : Number(!newest.some((one) => one.id === id && one.node === node))
   const ranked = lists.flat().sort((one, other) => rankOf(one) - rankOf(other))
-  const copies = groupBy(ranked, (one) => JSON.stringify([one.workload, one.name, one.identity, one.takenMs]))
+  const copies = Map.groupBy(ranked, (one) => JSON.stringify([one.workload, one.name, one.identity, one.takenMs]))
   const snapshots = [...copies.values()].flatMap((all) =>
     all.slice(0, 1).map((one) => ({
       ...one,

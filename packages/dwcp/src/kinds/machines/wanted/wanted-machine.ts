@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { DwcpError, decodeEnding, encodeEnding, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { asAsked } from '../../../fleet/room.js'
 import type { ShownState, StoredMachine } from '../local-disks.js'
@@ -40,7 +40,7 @@ export class WantedMachine {
   /** What ran then. */
   readonly #survivor: HostedWorkload | undefined
   #order: Order | undefined
-  #caller: Deferred<unknown> | undefined
+  #caller: PromiseWithResolvers<unknown> | undefined
   /** How many orders wait for their turn. */
   #givers = 0
   #marks: readonly Disposable[] = []
@@ -108,7 +108,7 @@ export class WantedMachine {
       if (guest.secretsAtMs !== undefined) guest.expectSecrets(0)
       guest.beginAnew()
       this.#show(order)
-      this.#caller = new Deferred<unknown>()
+      this.#caller = Promise.withResolvers<unknown>()
       // Its caller may be gone by then.
       this.#caller.promise.then(joined?.resolve, joined?.reject ?? (() => undefined))
       return { done: this.#caller.promise, isStored }

@@ -1,7 +1,7 @@
 // The connections of a program's `fetch` whose bodies are still arriving. docs/wire/streams.md has the messages.
 import { randomUUID } from 'node:crypto'
 import timers from 'node:timers/promises'
-import { asError, Deferred, messageOf, Notifier, onAbort, readStreamLimited, TIMER_MS_MAX } from '@dwcp/base'
+import { asError, messageOf, Notifier, onAbort, readStreamLimited, TIMER_MS_MAX } from '@dwcp/base'
 import {
   type Clock,
   DOWNLOAD_FUNCTION,
@@ -41,7 +41,7 @@ export interface Fetched extends Omit<HttpResponse, 'body'> {
 /** The connection of a `fetch`. */
 export interface Connection {
   /** Resolves when it is no longer needed. */
-  readonly disconnected: Deferred
+  readonly disconnected: PromiseWithResolvers<void>
   /** Whether the class has asked for the body on behalf of a reader, now or since this was last called. */
   takeIsWanted(): boolean
 }
@@ -101,7 +101,7 @@ export class Downloads {
 class Download implements Connection {
   /** Tells this response from those of the request's repetitions, whose pieces must never be mixed. */
   readonly token: string = randomUUID()
-  readonly disconnected: Deferred = new Deferred()
+  readonly disconnected: PromiseWithResolvers<void> = Promise.withResolvers<void>()
   hasHead = false
   readonly #parts: DownloadParts
   readonly #takesPieces: boolean
@@ -109,7 +109,7 @@ class Download implements Connection {
   readonly #abort = new AbortController()
   readonly #leaving: Disposable | undefined
   readonly #changed = new Notifier()
-  readonly #answered = new Deferred()
+  readonly #answered = Promise.withResolvers<void>()
   #chunks: Uint8Array[] = []
   #queuedBytes = 0
   #position = 0

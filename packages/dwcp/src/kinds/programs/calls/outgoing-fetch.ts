@@ -19,7 +19,7 @@ const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308]
 const CREDENTIALS = ['authorization', 'cookie', 'proxy-authorization']
 const BODY_HEADERS = ['content-encoding', 'content-language', 'content-location', 'content-type']
 /** The codings that Node's `fetch` unpacks. It leaves a body as it is if that has any other. */
-const UNPACKED = ['gzip', 'x-gzip', 'deflate', 'br', ...(unpacksZstd(process.versions['undici']) ? ['zstd'] : [])]
+const UNPACKED = ['gzip', 'x-gzip', 'deflate', 'br', 'zstd']
 
 /** Carries out the `fetch` of a program. It follows redirects itself, since each must lead to an allowed host. */
 export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<Fetched> {
@@ -77,12 +77,6 @@ async function fetched({ body, headers, status, statusText, url }: Response): Pr
 function isWholeRange(range: string | null): boolean {
   const [, last, length] = /^bytes 0-(\d+)\/(\d+)$/i.exec(range ?? '') ?? []
   return Number(last) + 1 === Number(length)
-}
-
-/** A response does not show whether it was unpacked. Undici, which is Node's `fetch`, has known zstd since 7.11. */
-function unpacksZstd(version = ''): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  return major > 7 || (major === 7 && minor >= 11)
 }
 
 function notAllowed({ host, protocol }: URL, isRedirect: boolean, tenant?: TenantRules): DwcpError {

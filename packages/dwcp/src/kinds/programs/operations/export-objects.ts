@@ -35,7 +35,7 @@ export async function exportObjects(
     // Each shard makes a main object, and calls reach only that of the first.
     await using objects = await loadSettled(shard, { prefix, hasMain: shard === workload }, context)
     if (shard === workload) shards.push(...laterShards(workload, shardCountOf(objects) ?? 1))
-    for (let text = await objects.read(); text !== undefined; ) {
+    for (let text = await objects.read(); text !== undefined;) {
       for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count++
       ;[text] = await Promise.all([objects.read(), unlessAborted(ending.signal, context.send({ text }))])
     }

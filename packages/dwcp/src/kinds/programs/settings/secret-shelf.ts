@@ -80,7 +80,7 @@ export function storeShelf(store: Promise<Kv>): Shelf {
       const key = SECRETS_PREFIX + workload
       const tenant = workload.slice(0, workload.indexOf('/') + 1)
       // Repeats while somebody else changes the same secrets.
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const { entries } = await (tenant === '' ? kv.range(key, { signal }) : storedSecrets(kv, { under: tenant, signal }))
         const former = entries.find((entry) => entry.key === key)
         const value = JSON.stringify(change(parseSealed(former?.value)))

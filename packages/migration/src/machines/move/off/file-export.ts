@@ -124,7 +124,7 @@ export class FileExport implements AsyncDisposable {
     let page = 0
     for await (const { lengthBytes, offsetBytes } of mapImage(this.#carried.path, 'raw')) {
       const endPage = Math.ceil(Math.min(offsetBytes + lengthBytes, this.#wholeBytes) / PAGE_BYTES)
-      for (page = Math.max(page, Math.floor(offsetBytes / PAGE_BYTES)); page < endPage; ) {
+      for (page = Math.max(page, Math.floor(offsetBytes / PAGE_BYTES)); page < endPage;) {
         const first = page
         const isLeft = !isCompared(first)
         while (page < endPage && isCompared(page) !== isLeft) page++
@@ -185,7 +185,7 @@ async function* batchesOf(
   const batch: PlacedRange[] = []
   let freeBytes = maxBytes
   for await (const range of all) {
-    for (let at = 0; at < range.lengthBytes; ) {
+    for (let at = 0; at < range.lengthBytes;) {
       const lengthBytes = Math.min(range.lengthBytes - at, freeBytes)
       batch.push({ offsetBytes: range.offsetBytes + at, lengthBytes, fileOffsetBytes: range.fileOffsetBytes + at })
       at += lengthBytes

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
-import { Deferred } from '@dwcp/base'
 import type {
   ExportControl,
   HostedEnd,
@@ -58,7 +57,7 @@ export class OffMachine implements HostedWorkload {
   readonly #site: MachineSite
   readonly #files: MachineFiles
   readonly #claim: Disposable
-  readonly #end = new Deferred<HostedEnd>()
+  readonly #end = Promise.withResolvers<HostedEnd>()
   #cargo: Cargo | undefined
   #letGo: Promise<void> | undefined
 

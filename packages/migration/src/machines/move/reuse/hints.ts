@@ -27,7 +27,7 @@ let writing: Promise<unknown> = Promise.resolve()
 export function hintsOf(hashes: Uint8Array): Uint8Array {
   const hints = new Uint8Array((hashes.length / HASH_BYTES) * HINT_BYTES)
   for (let from = 0, to = 0; to < hints.length; from += HASH_BYTES - HINT_BYTES)
-    for (const end = to + HINT_BYTES; to < end; ) hints[to++] = hashes[from++] ?? 0
+    for (const end = to + HINT_BYTES; to < end;) hints[to++] = hashes[from++] ?? 0
   return hints
 }
 

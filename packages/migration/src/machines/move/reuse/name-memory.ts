@@ -144,7 +144,7 @@ export class NamedMemory implements Disposable {
   }
 
   #withdraw(from: ByteReader): void {
-    for (let page = 0; !from.isAtEnd; ) {
+    for (let page = 0; !from.isAtEnd;) {
       page += from.varint()
       const count = from.varint()
       if (count > this.#expectedPages) throw protocolError('the target lacks more pages than it has hints for')

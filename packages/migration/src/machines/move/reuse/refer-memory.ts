@@ -78,7 +78,7 @@ export class ReferringMemory implements Disposable {
     yield noteOf('missed')
     const counts = new ByteReader(await target.reply(), protocolError)
     this.foundPages = counts.varint()
-    for (let left = counts.varint(), next = block.firstPage; left > 0; ) {
+    for (let left = counts.varint(), next = block.firstPage; left > 0;) {
       const reply = await target.reply()
       let pages = numbersOf(reply.length % 4 === 0 ? reply : reply.subarray(0, 0))
       const end = (pages.at(-1) ?? Number.POSITIVE_INFINITY) + 1

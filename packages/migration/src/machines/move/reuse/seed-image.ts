@@ -203,7 +203,7 @@ function* blocksOf(ranges: readonly DiskRange[]): Generator<readonly DiskRange[]
   let blocks: DiskRange[] = []
   for (const range of ranges) {
     const endBytes = range.offsetBytes + range.lengthBytes
-    for (let offsetBytes = range.offsetBytes; offsetBytes < endBytes; ) {
+    for (let offsetBytes = range.offsetBytes; offsetBytes < endBytes;) {
       const lengthBytes = Math.min(endBytes - offsetBytes, BLOCK_BYTES - (offsetBytes % BLOCK_BYTES))
       blocks.push({ offsetBytes, lengthBytes })
       offsetBytes += lengthBytes

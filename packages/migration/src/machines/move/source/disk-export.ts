@@ -171,7 +171,7 @@ async function* pagesOf(ranges: AsyncIterable<DiskRange> | readonly DiskRange[],
   let nextPage = 0
   for await (const { lengthBytes, offsetBytes } of ranges) {
     const endPage = Math.ceil((offsetBytes + lengthBytes) / PAGE_BYTES)
-    for (nextPage = Math.max(nextPage, Math.floor(offsetBytes / PAGE_BYTES)); nextPage < endPage; ) {
+    for (nextPage = Math.max(nextPage, Math.floor(offsetBytes / PAGE_BYTES)); nextPage < endPage;) {
       pages[count++] = nextPage++
       if (count < most) continue
       yield pages

@@ -45,7 +45,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
   // The random part makes the digest of each transfer its own, since that also names a baseline.
   yield { kind: 'opaque', bytes: Buffer.from(`${randomUUID()} ${control.since ?? ''}`) }
   yield* disks.firstPass(control.since)
-  for (let before = Number.POSITIVE_INFINITY, left = await disks.writtenBytes(); left > SMALL_DISK_PASS_BYTES && left < before / 2; ) {
+  for (let before = Number.POSITIVE_INFINITY, left = await disks.writtenBytes(); left > SMALL_DISK_PASS_BYTES && left < before / 2;) {
     yield* disks.nextPass()
     before = left
     left = await disks.writtenBytes()

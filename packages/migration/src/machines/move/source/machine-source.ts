@@ -1,4 +1,4 @@
-import { Deferred, isSystemError, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
+import { isSystemError, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import {
   type Digest,
   type ExportControl,
@@ -121,7 +121,7 @@ export class MachineSource {
   async readMemory(): Promise<LeftMemory | undefined> {
     const memory = await this.#pages?.left()
     if (memory === undefined) return undefined
-    const reading = new Deferred()
+    const reading = Promise.withResolvers<void>()
     this.#reading = reading.promise
     const dispose = async (): Promise<void> => {
       if (this.#reading === reading.promise) this.#reading = undefined

@@ -8,7 +8,7 @@ import { capture } from './workspace.mjs'
 const destination = mkdtempSync(join(tmpdir(), 'dwcp-exports-'))
 try {
   for (const { name, tarball } of packAll(destination)) {
-    // The profile leaves out Node 10, which does not know `exports`. We support Node 20 and later.
+    // The profile leaves out Node 10, which does not know `exports`.
     const complaints = [
       complaintOf('publint', ['run', tarball, '--strict']),
       complaintOf('attw', [tarball, '--profile', 'node16', '--format', 'ascii', '--no-emoji']),

@@ -49,7 +49,6 @@ test.runIf(canRun)('it empties a host two moves at a time, cancels, and brings t
     rmSync(cwd, { recursive: true, force: true, maxRetries: 5 })
   })
   symlinkSync(join(root, 'examples', 'node_modules'), join(cwd, 'node_modules'))
-  // Node 20 runs no TypeScript.
   const entryPoints = ['lab.ts', 'main.ts'].map((name) => join(EXAMPLE, name))
   buildSync({ entryPoints, outdir: cwd, outExtension: { '.js': '.mjs' }, bundle: true, packages: 'external', format: 'esm' })
   await writeImage(cwd)

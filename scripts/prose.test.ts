@@ -11,7 +11,6 @@ const READS_PROSE = new RegExp(
 
 /** The files that may read a message, each with the author of that message. None of these authors gives a code. */
 const READERS: Readonly<Record<string, string>> = {
-  'base/src/json-text.ts': 'V8',
   'cli/src/doctor/addon-checks.ts': 'the addon, and only the wording of a hint depends on it',
   'cli/src/node/virsh.ts': 'virsh',
   'control/src/backup/place.ts': 'restic',

@@ -1,4 +1,4 @@
-// Runs whole nodes in virtual time: `npm run simulate -- --help`. Node 20 cannot run the simulator's TypeScript, so this bundles it first.
+// Runs whole nodes in virtual time: `npm run simulate -- --help`. Node cannot resolve the imports of the sources, so this bundles them first.
 import { spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,14 +6,7 @@ import { buildSync } from 'esbuild'
 import { root } from './workspace.mjs'
 
 /** A run takes one core, and makes much garbage that dies young. Each seed runs the same code again, so V8 should keep it. */
-const V8_FLAGS = [
-  '--single-threaded',
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
-  '--no-flush-bytecode',
-  // Later versions of V8 refuse this flag.
-  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=500000'] : []),
-]
+const V8_FLAGS = ['--single-threaded', '--min-semi-space-size=32', '--max-semi-space-size=32', '--no-flush-bytecode']
 
 const cache = join(root, 'node_modules', '.cache', 'dwcp-sim')
 mkdirSync(cache, { recursive: true })

@@ -1,4 +1,4 @@
-// Builds what the chosen tests start as processes or threads, so that it is as new as its source. Node 20 runs no TypeScript.
+// Builds what the chosen tests start as processes or threads, so that it is as new as its source.
 import { join, sep } from 'node:path'
 import { capture, root } from './workspace.mjs'
 

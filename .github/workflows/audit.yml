@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install --global "$(node --print 'require("./package.json").packageManager')"
       - name: What users install
         run: pnpm audit --prod --audit-level moderate

@@ -13,7 +13,7 @@ jobs:
     # Root on Debian 12, as on the machines this is developed on: the WAN lab makes network namespaces.
     runs-on: ubuntu-latest
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # QEMU outlives the node that starts it, so an init process must collect it when it ends. The set-up installs QEMU.
       options: --privileged --init
     timeout-minutes: 150
@@ -33,7 +33,6 @@ jobs:
       fail-fast: false
       matrix:
         runner: [windows-latest, macos-latest]
-        node: [20, 24]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 40
     steps:
@@ -42,6 +41,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm start
       - run: npm run test:windows

@@ -28,7 +28,7 @@ jobs:
           - test:kvm -- failover
     runs-on: ubuntu-latest
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: 360
     env:

@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-latest
     # The addons need no newer glibc than this image's compilers ask for. The set-up installs the one for arm64, and QEMU.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 60
     steps:
@@ -45,7 +45,6 @@ jobs:
     strategy:
       matrix:
         runner: [ubuntu-latest, ubuntu-24.04-arm]
-        node: [20, 24]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 20
     steps:
@@ -57,7 +56,7 @@ jobs:
           name: release
           path: build/release
       - run: >
-          docker run --rm --init --volume "$PWD:/dwcp:ro" --workdir /dwcp node:${{ matrix.node }}-alpine
+          docker run --rm --init --volume "$PWD:/dwcp:ro" --workdir /dwcp node:26-alpine
           sh -c 'apk add --no-cache zstd-libs lz4-libs xxhash && node scripts/release/try-addon.mjs build/release'
 
   # Nor can it load those for Windows and macOS.
@@ -67,7 +66,6 @@ jobs:
       fail-fast: false
       matrix:
         runner: [windows-latest, macos-latest, macos-15-intel]
-        node: [20, 24]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 20
     steps:
@@ -76,7 +74,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - uses: actions/download-artifact@v4
         with:
           name: release
@@ -100,7 +98,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v4
         with:
           name: release

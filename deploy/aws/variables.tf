@@ -18,7 +18,7 @@ variable "subnet_ids" {
 }
 
 variable "ami" {
-  description = "An image with systemd, cloud-init, the AWS CLI, and Node 20.19 or later with npm."
+  description = "An image with systemd, cloud-init, the AWS CLI, and Node 26 or later with npm."
   type        = string
 }
 

@@ -1,5 +1,5 @@
 # `npm run image` puts the command with its dependencies into dist/, and builds this.
-# The base must have Node 20.19 or later on the PATH, /usr/bin/env, and the C library of the machine that builds.
+# The base must have Node 26 or later on the PATH, /usr/bin/env, and the C library of the machine that builds.
 ARG BASE=node:24-bookworm-slim
 FROM ${BASE}
 COPY dist /opt/dwcp

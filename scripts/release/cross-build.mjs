@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path'
 import { condaTool } from '../confined.mjs'
 import { capture, readJson, root } from '../workspace.mjs'
 
-/** Zig's name of each host, by that of node-gyp-build. Node 20 itself needs macOS 11. */
+/** Zig's name of each host, by that of node-gyp-build. */
 const TARGETS = { 'darwin-arm64': 'aarch64-macos.11.0', 'darwin-x64': 'x86_64-macos.11.0', 'win32-x64': 'x86_64-windows-gnu' }
 export const OTHER_SYSTEMS = Object.keys(TARGETS)
 /** The sources that need nothing of POSIX but threads. */

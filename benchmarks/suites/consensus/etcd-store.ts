@@ -20,7 +20,7 @@ export async function etcdStore(port: number): Promise<BulkStore> {
       stream.on('error', reject)
       stream.on('trailers', (trailers) => {
         if (trailers['grpc-status'] === '0' && answer) resolve(answer)
-        else reject(new Error(`etcd refused: ${trailers['grpc-message']}`))
+        else reject(new Error(`etcd refused: ${String(trailers['grpc-message'])}`))
       })
       stream.on('close', () => reject(new Error('etcd ended the stream')))
       stream.end(framed(message))

@@ -7,7 +7,7 @@ import { createProgressDisplay } from './progress-display.js'
 function terminal(): { readonly screen: PassThrough; drawn(): string } {
   const screen = Object.assign(new PassThrough(), { isTTY: true, columns: 100, rows: 40, cursorTo: () => true, clearLine: () => true })
   // oxlint-disable-next-line no-control-regex
-  return { screen, drawn: () => String(screen.read() ?? '').replaceAll(/\u001B\[[0-9;?]*[A-Za-z]|\u001B[78]/g, '') }
+  return { screen, drawn: () => String(screen.read(screen.readableLength) ?? '').replaceAll(/\u001B\[[0-9;?]*[A-Za-z]|\u001B[78]/g, '') }
 }
 
 const progress = {

@@ -171,7 +171,7 @@ export function program(workload: unknown, object: unknown = ''): object {
 }
 
 export class StandIn {
-  declare private readonly brand: never
+  declare protected readonly brand: never
 }
 
 function standIn(madeWith: readonly string[], start: (name: string, args: unknown[]) => Promise<Outcome>): object {

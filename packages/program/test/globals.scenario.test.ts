@@ -85,7 +85,7 @@ test('a program has these globals and no others', async () => {
   expect(IF_NAMED.filter((name) => partsFor(`new ${name}(a)`).length === 0)).toEqual([])
 })
 
-test.runIf(process.versions.node.startsWith('20.'))('each global of Node is on one of the lists', () => {
+test('each global of Node is on one of the lists', () => {
   const names = String(execFileSync(process.execPath, ['--input-type=module'], { input: `console.log(${GLOBALS}.join())` })).trim()
   expect(names.split(',').filter((name) => ![...LANGUAGE, ...ALWAYS, ...IF_NAMED, ...LACKING].includes(name))).toEqual([])
 })

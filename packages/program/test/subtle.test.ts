@@ -14,8 +14,7 @@ const RS256 = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256', modulusLength: 2048,
 const module = await buildClass('keys')
 const host = new Host(module)
 
-// Later versions of Node have other errors, and more algorithms.
-test.runIf(process.versions.node.startsWith('20.')).each(Object.entries(subjects))(
+test.each(Object.entries(subjects))(
   'random uses of %s come out as in Node',
   { timeout: IS_WHOLE ? 600_000 : 120_000 },
   async (_name, [seeds, subject]) => {

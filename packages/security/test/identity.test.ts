@@ -28,7 +28,7 @@ test('a key that is given is taken, unless it is none', async () => {
   const key = createKey()
   const identity = await openIdentity(place(), { nodeId: 'a', privateKey: keyPem(key) })
   expect(identity.nodeId).toBe('a')
-  const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()
+  const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' })
   for (const privateKey of ['', 'a secret that is no key', ec]) {
     const refused = openIdentity(place(), { privateKey })
     await expect(refused).rejects.toMatchObject({ code: 'ERR_SECURITY_KEY' })

@@ -24,7 +24,7 @@ export function credentialsFromKey(key: KeyObject, nodeId: NodeId): TlsCredentia
     return `-----BEGIN CERTIFICATE-----\n${certificate.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----\n`
   }
   return {
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: key.export({ type: 'pkcs8', format: 'pem' }),
     cert: issue(distinguishedName(COMMON_NAME, nodeId)),
     ca: issue(issuer, der(TAG.extensions, der(TAG.sequence, hex(IS_AUTHORITY)))),
   }

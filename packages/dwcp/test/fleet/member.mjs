@@ -7,8 +7,8 @@ const node = await startNode({ ...options, tls: await openIdentity(options.membe
 const map = node.state.map('written')
 const flushed = []
 process.once('disconnect', () => process.exit())
-process.on('message', (key) => {
-  map.set(String(key), node.id)
+process.on('message', (/** @type {string} */ key) => {
+  map.set(key, node.id)
   void node.state.flush().then(() => flushed.push(key))
 })
 setInterval(() => {

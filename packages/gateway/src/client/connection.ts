@@ -13,7 +13,7 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal
   /** How long the first connection may take, in ms. Later ones are tried without a limit. @defaultValue 30000 */
   readonly timeoutMs?: number
-  /** Node 20 has no WebSocket, so pass that of `ws` there. @defaultValue the global one */
+  /** The class to use, such as that of `ws`. @defaultValue the global one */
   readonly WebSocket?: new (
     url: string,
     protocols: string[],

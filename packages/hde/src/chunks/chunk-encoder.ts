@@ -4,7 +4,6 @@ import { type Digest, DwcpError } from '@dwcp/interface'
 import { checkChunkMode, checkContent, checkDigestKind, checkOptions } from '../arguments.js'
 import { bytesBase, type DeltaBase } from '../delta/base.js'
 import type { HdeErrorCode } from '../errors.js'
-import { deltaKernelsOnce } from '../kernels.js'
 import { packStream } from '../packing.js'
 import { type CutChunk, chunksIn, piecesOf, segmentsOf } from './cut.js'
 import type { ChunkMode, DigestKind } from './modes.js'
@@ -137,7 +136,6 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
       const { have, signal } = wanted
       const source = isUint8Array(object) ? bytesBase(object) : object
       requireSame(source, have)
-      const kernels = await deltaKernelsOnce()
       const whole = have === undefined ? await startObjectDigest(kind) : undefined
       const missing = have?.missing ?? (source.lengthBytes === 0 ? [] : [{ offset: 0, lengthBytes: source.lengthBytes }])
       // The caller owns what it gets, so this must be a copy.

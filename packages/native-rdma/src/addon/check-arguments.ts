@@ -9,7 +9,7 @@ export function checkBorrowable(values: Readonly<Record<string, unknown>>): void
   for (const [name, value] of Object.entries(values)) {
     if (!isUint8Array(value)) throw new TypeError(`${name} must be a Uint8Array`)
     const { buffer } = value
-    if (isArrayBuffer(buffer) && 'resizable' in buffer && buffer.resizable === true)
+    if (isArrayBuffer(buffer) && buffer.resizable)
       throw new TypeError(`${name} lies in a resizable ArrayBuffer, which may shrink while it is read: pass a copy`)
   }
 }

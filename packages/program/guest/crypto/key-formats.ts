@@ -39,7 +39,10 @@ export function exportKey(format: Format, key: Key): Uint8Array | object {
   if (format === 'jwk') return writeJwk(key)
   if (format === 'raw' && (type === 'secret' || (type === 'public' && !hasHash(name)))) return bytes
   if (format !== { secret: 'raw', public: 'spki', private: 'pkcs8' }[type])
-    fail('InvalidAccess', `a ${type} key of ${name} has no format "${format}"`)
+    fail(
+      type === 'secret' || (format === 'raw' && hasHash(name)) ? 'NotSupported' : 'InvalidAccess',
+      `a ${type} key of ${name} has no format "${format}"`,
+    )
   const family = familyOf(key)
   const identifier = writeDer(SEQUENCE, family.identifier)
   if (type === 'public') return writeDer(SEQUENCE, identifier, writeDer(BIT_STRING, Uint8Array.of(0), bytes))

@@ -4,7 +4,7 @@ import { noted } from './report.js'
 
 /** Stands where something could not be carried. A migration or `upgraded` may delete or replace it, and any other use fails the upgrade. */
 export class Lost {
-  declare private readonly brand: never
+  declare protected readonly brand: never
 }
 
 /** Code has looked into a {@link Lost}. */

@@ -33,7 +33,7 @@ function intlTables() {
   const languages = [...new Set(Intl.NumberFormat.supportedLocalesOf(pairs))].filter((tag) => tag.length === 2)
   const regionNames = new Intl.DisplayNames('en', { type: 'region', fallback: 'none' })
   const regions = [...pairs.map((pair) => pair.toUpperCase()).filter((region) => regionNames.of(region)), '001', '150', '419']
-  const weekOf = (tag) => new Intl.Locale(tag).weekInfo ?? new Intl.Locale(tag).getWeekInfo()
+  const weekOf = (tag) => new Intl.Locale(tag).getWeekInfo()
   return {
     WEEKS: Object.fromEntries(LOCALES.map((tag) => [tag, JSON.stringify(weekOf(tag))])),
     DATES: dateTable(LOCALES),

@@ -29,10 +29,13 @@ const WARNED: Readonly<Record<string, string>> = {
   clearImmediate: 'use `setTimeout` and `clearTimeout`',
   __filename: 'import a .txt, .html or .json file to have its content',
   'CompressionStream DecompressionStream': 'use a library such as fflate',
-  'BroadcastChannel MessageChannel MessageEvent MessagePort EventSource': 'use a `Feed` or an `EventTarget`',
-  'Atomics navigator': 'it has one thread, and knows nothing of its host',
+  'BroadcastChannel MessageChannel MessageEvent MessagePort EventSource CloseEvent ErrorEvent': 'use a `Feed` or an `EventTarget`',
+  'Atomics Navigator navigator': 'it has one thread, and knows nothing of its host',
   'Performance PerformanceEntry PerformanceMark PerformanceMeasure PerformanceObserver PerformanceObserverEntryList PerformanceResourceTiming performance.mark performance.measure':
     'its clock stands still while it runs, so measure in the client',
+  'Storage localStorage sessionStorage': 'keep values in its fields',
+  'Temporal URLPattern': 'use a library',
+  QuotaExceededError: 'use `DOMException`',
   'URL.createObjectURL URL.revokeObjectURL': 'keep the `Blob` itself',
   'RegExp.$1 RegExp.$2 RegExp.$3 RegExp.lastMatch': 'use the result of `exec` or `match`',
 }

@@ -21,4 +21,5 @@ export const IF_NAMED: string[] = words(`
 export const LACKING: string[] = words(`
   Atomics BroadcastChannel Buffer CompressionStream DecompressionStream EventSource MessageChannel MessageEvent MessagePort Performance
   PerformanceEntry PerformanceMark PerformanceMeasure PerformanceObserver PerformanceObserverEntryList PerformanceResourceTiming
-  WebAssembly WebSocket clearImmediate navigator process setImmediate`)
+  WebAssembly WebSocket clearImmediate navigator process setImmediate CloseEvent ErrorEvent Navigator QuotaExceededError Storage Temporal
+  URLPattern localStorage sessionStorage`)

@@ -51,8 +51,7 @@ export class Twins {
       return []
     }
     const nodes = await this.on('nodes', method, ...values)
-    // Node 20 has names of its own for two errors of the standard.
-    const error = { InvalidAccessException: 'InvalidAccessError', Error: 'NotSupportedError' }[nodes.error ?? ''] ?? nodes.error
+    const { error } = nodes
     expect(ours.error, `${callOf(method, values)}: ${ours.message} / ${nodes.message}`).toBe(error)
     this.counts[error === undefined ? 'results' : 'errors']++
     return error === undefined ? [nodes.result, ours.result] : []
@@ -88,7 +87,9 @@ const plain = (value: unknown): unknown => (value instanceof ArrayBuffer ? Buffe
 
 function callOf(method: string, values: readonly unknown[]): string {
   const shown = values.map((value) =>
-    value instanceof Twin ? JSON.stringify(KeyObject.from(value.nodes).export({ format: 'jwk' })) : show(value),
+    value instanceof Twin
+      ? JSON.stringify(value.nodes.extractable ? KeyObject.from(value.nodes).export({ format: 'jwk' }) : value.nodes.algorithm)
+      : show(value),
   )
   return `${method}(${shown.join(', ')})`
 }

@@ -86,7 +86,7 @@ class TLSSocket extends Socket {
 
   /** Goes on with the connection of a plain socket. Either one ends with the other. */
   adopt(plain: Socket): this {
-    const early: Buffer | null = plain.read()
+    const early: Buffer | null = plain.read(plain.readableLength)
     const connection = plain.detach()
     if (connection) this.attach(connection, [plain.localAddress, plain.remoteAddress])
     plain.once('close', () => this.destroy())

@@ -22,7 +22,7 @@ async function running(): Promise<{ command: RunningCommand } & Record<'control'
   const command = await started
   const [control, out, err] = ends
   if (!control || !out || !err) throw new Error('a connection is missing')
-  control.read()
+  control.read(control.readableLength)
   return { command, control, out, err }
 }
 

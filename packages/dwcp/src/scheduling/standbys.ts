@@ -1,7 +1,7 @@
 import { disposable, every, LinkedAbort, messageOf, onAbort, sleep, unlessAborted } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type Logger, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress, Migrator, PrefetchOptions } from '@dwcp/migration'
-import type { StandbyStatus } from './workload-status.js'
+import type { StandbyStatus } from '../workloads/workload-status.js'
 
 interface StandbyParts {
   readonly migrator: Pick<Migrator, 'standBy'>

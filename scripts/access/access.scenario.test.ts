@@ -139,7 +139,10 @@ describe('other nodes', () => {
 
   test.each(['revoked', 'stranger'] as const)('the %s peer gets no session', async (peer) => {
     await using transport = await transportOf(peer, stage.node)
-    expect(await codeOf(transport.sendObject(stage.node.id, 'probe', NOISE, { class: 'sync' }))).toMatch(/^ERR_AMST_(UNTRUSTED|TLS)$/)
+    // The transport tries again until its time is up, and then names the last refusal.
+    await expect(transport.sendObject(stage.node.id, 'probe', NOISE, { class: 'sync' })).rejects.toThrow(
+      /cannot be reached.*(trust|revoked|certificate|TLS)/,
+    )
   })
 })
 

@@ -67,8 +67,9 @@ export class Drain {
     await this.#moveAll(ending.signal)
     // A copy may become a workload meanwhile, by a take-over, and its move leaves a copy again.
     for (let moved = -1; moved < this.#moved.length;) {
-      moved = this.#moved.length
       await this.#moveCopies(ending.signal)
+      this.#forgetReturned()
+      moved = this.#moved.length
       await this.#moveAll(ending.signal)
     }
     const degraded = await this.#findDegraded(counts, ending.signal)
@@ -143,6 +144,16 @@ export class Drain {
       if (waiting.length > 0) await this.#inTurns(waiting, (id) => this.#move(id, signal))
       else if (signal.aborted || !room.reserved().some((id) => this.#isComing(id))) return
       else await sleepUntilAborted(clock, POLL_MS, signal)
+    }
+  }
+
+  /** A workload comes back if its new host fails, or finds its disks bad. It has to be moved once more. */
+  #forgetReturned(): void {
+    const { options, ownership } = this.#parts
+    for (const move of this.#moved.splice(0)) {
+      const { ended, keepers, owner } = ownership.known(move.workload) ?? {}
+      if (ended === undefined && keepers !== undefined && owner === options.id) this.#seen.delete(move.workload)
+      else this.#moved.push(move)
     }
   }
 

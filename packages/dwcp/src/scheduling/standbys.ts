@@ -71,7 +71,9 @@ export class Standbys {
     const { id } = workload
     const untilMs = clock.monotonicMs() + standbyMs
     await order.announce(order.signal ?? this.#parts.closing)
-    for (let other = this.#entries.get(id); other && (other.to !== to || other.abort.signal.aborted); other = this.#entries.get(id)) {
+    // One that waits may do so for as long as its guest is paused. A new one is refused then.
+    const isReplaced = (other: Entry): boolean => other.to !== to || other.state === 'waiting' || other.abort.signal.aborted
+    for (let other = this.#entries.get(id); other && isReplaced(other); other = this.#entries.get(id)) {
       this.end(id, `its move to ${to} is being prepared`)
       await unlessAborted(order.signal, other.over.promise)
     }
@@ -117,7 +119,7 @@ export class Standbys {
       sent: { rawBytes: 0, wireBytes: 0 },
     }
     this.#entries.set(id, entry)
-    void workload.finished.then(() => abort.abort(ended(id, 'it has ended or moved')))
+    void workload.finished.then(() => abort.abort(ended(id, 'it has been stopped, restored, moved or ended')))
     const checks = every(clock, CHECK_MS, () => void order.check().catch((error: unknown) => abort.abort(error)))
     this.#follow(entry, order).catch((error: unknown) => {
       abort.abort(error)

@@ -226,7 +226,9 @@ describe.skipIf(host.problem !== undefined)('a prepared move', { timeout: 120_00
     await a.node.run(await loadWorkload('kv'), { id: 'store' })
     await expect(a.node.migrate('store', 'b', PREPARE)).rejects.toThrow('it is no running virtual machine')
     await expect(a.node.migrate('vm', 'b', { ...PREPARE, ...PATIENT })).rejects.toThrow('stops nothing')
+    await prepare()
     await a.monitor('stop')
+    await expect.poll(() => standbyOn(a)?.state, SOON).toBe('waiting')
     await expect(prepare()).rejects.toMatchObject({ code: 'ERR_MACHINE_STATE', message: expect.stringContaining('paused') })
     await a.node.stop('vm', { timeoutMs: 0 })
     await expect(prepare()).rejects.toThrow('since it is off')
@@ -342,6 +344,18 @@ describe.skipIf(host.problem !== undefined)('a prepared move of a durable machin
     const preparedMs = await verifiedMs()
     expect(await owner.node.drain()).toMatchObject({ moved: [{ to: replica.node.id }], stayed: [] })
     expect([await replica.pid(), atSwitchMs]).toEqual([pid, preparedMs ?? 'a time'])
+  })
+
+  test('of a drain whose replica rots afterwards comes back, and the drain does not call it moved while it is here', async () => {
+    const { named, owner, replica } = await openDurable()
+    await owner.node.drain(PREPARE)
+    const before = join(owner.definitions, 'before.raw')
+    await qemuImg('convert', '-U', '-O', 'raw', owner.disk, before)
+    await rot(replica)
+    const { moved, stayed } = await owner.node.drain()
+    const runsOn = owner.node.ownership.known('vm')?.owner
+    expect([moved.map(({ to }) => to), stayed.length]).toEqual(runsOn === owner.node.id ? [[], 1] : [[runsOn], 0])
+    expect(await qemuImg('compare', '-U', before, named(runsOn).disk)).toContain('identical')
   })
 
   test.for(['drain', 'migrate'] as const)('by %s does not let a drain run the guest on a rotten replica', async (by) => {

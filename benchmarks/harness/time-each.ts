@@ -6,6 +6,7 @@ import { Bench, type Statistics } from 'tinybench'
  * @returns statistics of how long a call took, in ms
  */
 export function timeEach<Item>(items: readonly Item[], work: (item: Item) => void): Statistics {
+  if (items.length === 0) throw new RangeError('without items there is nothing to time')
   const left = items.values()
   const bench = new Bench({ iterations: items.length, time: 0, warmup: false, throws: true })
   const callNext = (): void => {
@@ -16,6 +17,6 @@ export function timeEach<Item>(items: readonly Item[], work: (item: Item) => voi
     .add('call', callNext, { async: false })
     .runSync()
     .map((task) => task.result)
-  if (result?.state !== 'completed') throw new RangeError('without items there is nothing to time')
+  if (result?.state !== 'completed') throw new Error('the calls were not timed')
   return result.latency
 }

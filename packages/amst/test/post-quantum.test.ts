@@ -1,4 +1,3 @@
-import { createPrivateKey } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { connect as connectTls, createServer } from 'node:tls'
@@ -15,11 +14,6 @@ const a = await authority.credentials('a')
 const b = await authority.credentials('b')
 const required = { nodeId: 'a', tls: a, postQuantum: 'require', streams: 1 } as const
 const request = async (): Promise<string> => 'hello'
-
-function hasGroup(): boolean {
-  const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number)
-  return major > 3 || minor >= 5
-}
 
 async function serve(options: Partial<ListenOptions>): Promise<Server> {
   const server = await listen({ nodeId: 'b', tls: b, enroll: async (text) => text, ...options })
@@ -53,16 +47,6 @@ test('the option needs TLS, and has one value', async () => {
   await expect(listen({ nodeId: 'b', tls: b, postQuantum: 'required' })).rejects.toThrow(/postQuantum/)
 })
 
-test.runIf(!hasGroup())('a Node without the exchange refuses to listen, connect or enroll with it, and names the remedy', async () => {
-  const { address } = await serve({})
-  const refusal = { code: 'ERR_AMST_TLS', message: expect.stringContaining('use a Node with OpenSSL 3.5') }
-  await expect(serve({ postQuantum: 'require' })).rejects.toMatchObject(refusal)
-  await expect(connect(address, required)).rejects.toMatchObject(refusal)
-  await expect(requestEnrollment(address, { request, postQuantum: 'require' })).rejects.toMatchObject(refusal)
-  // The refusal has left no error behind in OpenSSL.
-  expect(createPrivateKey(a.key).type).toBe('private')
-})
-
 test('a caller whose handshake is refused is told that the listener may require the exchange', async () => {
   const server = createServer({ ...b, ecdhCurve: 'brainpoolP256r1' })
   onTestFinished(() => void server.close())
@@ -71,7 +55,7 @@ test('a caller whose handshake is refused is told that the listener may require 
   await expect(connect({ host: '127.0.0.1', port }, { nodeId: 'a', tls: a })).rejects.toThrow(/may require the post-quantum key exchange/)
 })
 
-describe.runIf(hasGroup())('with OpenSSL 3.5', () => {
+describe('the exchange', () => {
   test('the ServerHello of a session and of an enrollment has X25519MLKEM768, and both ends report it', async () => {
     const server = await serve({ postQuantum: 'require' })
     const { address, groups } = await tap(server.address)

@@ -46,7 +46,7 @@ export function addSecurityFlags(command: Command): Command {
 
 /** The flag also sets the default of `node:tls`, so that it holds for the HTTPS that this process serves and fetches. */
 export function addPostQuantumFlag(command: Command): Command {
-  const description = 'allow only the key exchange X25519MLKEM768, in all TLS; needs OpenSSL 3.5'
+  const description = 'allow only the key exchange X25519MLKEM768, in all TLS'
   return command.choice('--post-quantum <policy>', description, ['require']).hook('preAction', async () => {
     const { postQuantum } = command.opts<PostQuantumFlag>()
     if (postQuantum === undefined) return

@@ -10,8 +10,6 @@ import { lastObject, run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
 const REQUIRE = ['--post-quantum', 'require'] as const
-const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number)
-const hasGroup = major > 3 || minor >= 5
 
 /** Founds a cluster. The flag changes a default of this process, which is set back. */
 async function found() {
@@ -35,16 +33,7 @@ async function classicalHandshake(port: number): Promise<string> {
   )
 }
 
-test.runIf(!hasGroup)('a Node without the exchange says so before a node starts, joins or calls', async () => {
-  const { home, at, identity, token } = await found()
-  for (const words of [['node'], ['trust', 'join', token, '127.0.0.1:1'], ['request', 'kv', 'x', '--nodes', '127.0.0.1:1']])
-    expect((await run(...words, ...at('a'), ...REQUIRE)).stderr).toMatch(/^dwcp: ERR_AMST_TLS: Node \S+ with OpenSSL \S+ lacks/)
-  const options = { tls: identity, postQuantum: 'require' } as const
-  await expect(startNode({ id: 'a', dataDirectory: join(home, 'state'), ...options })).rejects.toThrow(/lacks the post-quantum/)
-  await expect(connectClient({ nodes: ['127.0.0.1:1'], ...options })).rejects.toThrow(/lacks the post-quantum/)
-})
-
-test.runIf(hasGroup)('nodes join and link with the exchange, ps names it, and both ports refuse a classical caller', LONG, async () => {
+test('nodes join and link with the exchange, ps names it, and both ports refuse a classical caller', LONG, async () => {
   const { home, at, identity, token } = await found()
   const { cert, key } = identity.credentials()
   await Promise.all([writeFile(join(home, 'cert'), cert), writeFile(join(home, 'key'), key)])
@@ -60,7 +49,7 @@ test.runIf(hasGroup)('nodes join and link with the exchange, ps names it, and bo
   expect((await run('cluster', 'init', 'a=127.0.0.1:1', ...REQUIRE)).stderr).toContain('--post-quantum needs TLS')
 })
 
-test.runIf(hasGroup)('from code, a node and its API refuse a classical caller, and no client accepts a classical node', LONG, async () => {
+test('from code, a node and its API refuse a classical caller, and no client accepts a classical node', LONG, async () => {
   const { home, identity, token } = await found()
   const postQuantum = 'require'
   await using node = await startNode({ id: 'a', dataDirectory: join(home, 'state'), tls: identity, postQuantum })

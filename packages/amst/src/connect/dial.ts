@@ -136,7 +136,7 @@ function noCommonGroup(where: string, postQuantum: 'require' | undefined, cause:
     return amstError('ERR_AMST_SECURITY_MISMATCH', `${where} lacks ${group}, which is required here: it needs a Node with OpenSSL 3.5`, {
       cause,
     })
-  const text = `${where} refused the TLS handshake: it may require ${group}, which needs OpenSSL 3.5, and this Node has ${process.versions.openssl}`
+  const text = `${where} refused the TLS handshake: it may require ${group}, or another that this process does not offer`
   return amstError('ERR_AMST_TLS', text, { cause })
 }
 

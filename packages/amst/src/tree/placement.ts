@@ -267,9 +267,8 @@ function setTimes(path: Buffer, mtimeNs: bigint): void {
 /** Returns a time in seconds, as text: Node would take a negative number for the present time. */
 function secondsOf(mtimeNs: bigint): string {
   const units = Number(unitsOf(mtimeNs))
-  // Half a microsecond is added, away from 0: the system cuts fractions off, and a rounded double must not fall to the next lower
-  // microsecond.
-  return String((units + (units < 0 ? -0.5 : 0.5)) / TIME_UNITS_A_SECOND)
+  // Only a whole second is exact as a double. Another time gets half a microsecond more, or it could be rounded to the one before.
+  return String((units + (units % TIME_UNITS_A_SECOND === 0 ? 0 : 0.5)) / TIME_UNITS_A_SECOND)
 }
 
 /** Rounds a time down to microseconds, also before 1970. */

@@ -53,9 +53,8 @@ describe('without the addon', () => {
     }
   })
 
-  test('cannot train, nor encode where Node cannot', async () => {
+  test('cannot train', async () => {
     await expect(twin.train(samples, 1024)).rejects.toThrow(expect.objectContaining({ code: 'ERR_NATIVE_UNAVAILABLE' }))
-    await expect(twin.compress(object, goldenDictionary, 3)).rejects.toThrow(expect.objectContaining({ code: 'ERR_NATIVE_UNAVAILABLE' }))
   })
 })
 

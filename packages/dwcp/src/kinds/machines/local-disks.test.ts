@@ -28,7 +28,7 @@ test('disks that get a new generation while a look is busy with others are not t
     table: new Set(),
     room: { needsOf: () => ({}) },
     ownership: { known: () => undefined },
-    migrator: { arrival: () => undefined, phase: () => undefined },
+    migrator: { arrival: () => undefined, phase: () => undefined, keepsStandby: () => false },
     changes: { follow: () => undefined },
     closing: new AbortController().signal,
   }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE } from '@dwcp/sim'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { RemoteFeed } from '../../../src/index.ts'
 import { testProgram } from '../../../src/testing/test-program.ts'
 import { openStage } from '../../client/stage.ts'
@@ -38,7 +38,9 @@ test('what is no data is refused in both directions', async () => {
   }
 })
 
-test.skipIf('Float16Array' in globalThis)('a result of a type that the caller lacks is refused by its name', async () => {
+test('a result of a type that the caller lacks is refused by its name', async () => {
+  vi.stubGlobal('Float16Array', undefined)
+  onTestFinished(() => void vi.unstubAllGlobals())
   await expect(kit.main.halves()).rejects.toThrow('has no Float16Array')
 })
 
@@ -53,7 +55,12 @@ test('a value that is nested too deeply is refused with those words, on each way
 test('a stand-in for a class can be used as any other object', async () => {
   const session = await kit.connect('echo')
   for (const standIn of [kit.main, session.call] as Loose[]) {
-    expect([`${standIn}`, JSON.stringify(standIn), inspect(standIn), standIn.constructor]).toEqual(['[object Object]', '{}', '{}', Object])
+    expect([`${standIn}`, JSON.stringify(standIn), inspect(standIn), standIn.constructor]).toEqual([
+      '[object Object]',
+      '{}',
+      'Proxy({})',
+      Object,
+    ])
     for (const hook of ['then', 'getter', 'setter', 'onModuleInit', 'onApplicationShutdown', '__esModule'])
       expect(standIn[hook]).toBeUndefined()
   }

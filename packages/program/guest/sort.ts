@@ -9,6 +9,8 @@ type List = Record<number, unknown> & { readonly length: number }
 
 /** Shorter lists are sorted by insertion alone. */
 const MIN_MERGE = 64
+/** Shorter lists are not searched for items that rise or fall already. */
+const MIN_RUN_SEARCH = 8
 /** A merge begins to search, and no longer compares item by item, when one run has won so many times in a row. */
 const MIN_GALLOP = 7
 /** The engine's own sort is several times faster than this file's, and takes fewer steps. It is tried first for longer lists. */
@@ -45,9 +47,11 @@ function makeRun(items: unknown[], compare: Compare, low: number, least: number)
   const { length } = items
   let end = low + 1
   if (end === length) return 1
-  const isFalling = +compare(items[end], items[low]) < 0
-  for (end++; end < length && +compare(items[end], items[end - 1]) < 0 === isFalling;) end++
-  if (isFalling) for (let one = low, other = end - 1; one < other; one++, other--) [items[one], items[other]] = [items[other], items[one]]
+  if (length >= MIN_RUN_SEARCH) {
+    const isFalling = +compare(items[end], items[low]) < 0
+    for (end++; end < length && +compare(items[end], items[end - 1]) < 0 === isFalling;) end++
+    if (isFalling) for (let one = low, other = end - 1; one < other; one++, other--) [items[one], items[other]] = [items[other], items[one]]
+  }
   for (; end < least; end++) {
     const item = items[end]
     let left = low

@@ -6,7 +6,15 @@ import { constants } from 'node:os'
 import { posix } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib'
+import {
+  crc32,
+  deflateRawSync,
+  inflateRawSync,
+  type ZstdOptions,
+  constants as zlibConstants,
+  zstdCompressSync,
+  zstdDecompressSync,
+} from 'node:zlib'
 import { type Context, orMissing } from './context.js'
 import { cryptoOf } from './crypto-module.js'
 import { dgramOf } from './dgram-module.js'
@@ -61,6 +69,10 @@ export function globalsOf(context: Context, own: OwnParts): Globals {
       if (address === undefined) throw socketError('ENOTFOUND', 'getaddrinfo', name)
       return options?.all ? [{ address, family: 4 }] : { address, family: 4 }
     })
+  const inPool =
+    (convert: (bytes: Uint8Array, options: ZstdOptions) => Buffer) =>
+    (bytes: Uint8Array, options: ZstdOptions, done: (error: unknown, result?: Buffer) => void): void =>
+      void pool.compute(thread, simulation.costs.fileCall, () => convert(bytes, options)).then((result) => done(null, result), done)
   const makers: Readonly<Record<string, () => object>> = {
     crypto: () => cryptoOf(context),
     dgram: () => dgramOf(context),
@@ -85,7 +97,14 @@ export function globalsOf(context: Context, own: OwnParts): Globals {
     // DWCP uses a context only to give one call a limit of real time.
     vm: () => ({ createContext: () => ({}), runInContext: (_: 'run()', { run }: { run: () => unknown }) => run() }),
     worker_threads: () => own.workerThreads,
-    zlib: () => ({ crc32, deflateRawSync, inflateRawSync }),
+    zlib: () => ({
+      constants: zlibConstants,
+      crc32,
+      deflateRawSync,
+      inflateRawSync,
+      zstdCompress: inPool(zstdCompressSync),
+      zstdDecompress: inPool(zstdDecompressSync),
+    }),
   }
   const modules = new Map<string, ReturnType<Require>>()
   const require: Require = (id) => {

@@ -53,8 +53,9 @@ const SHORT: Schedule = {
 
 test('a seed gives the same trace again, another seed another, and nothing waits for the real system', { timeout: RUN_MS }, async () => {
   await today()
-  // Immediates drive the simulation, and the two requests are the synchronous forms of hkdf and sign.
-  const harmless = /^(PROMISE|TickObject|Microtask|Immediate|DERIVEBITSREQUEST|SIGNREQUEST)$/
+  // Immediates drive the simulation, and the two requests are the synchronous forms of hkdf and sign. The end of a stream only
+  // carries a context.
+  const harmless = /^(PROMISE|TickObject|Microtask|Immediate|DERIVEBITSREQUEST|SIGNREQUEST|STREAM_END_OF_STREAM)$/
   const leaks = new Set<string>()
   const init = (_: number, type: string): void => void (!harmless.test(type) && new Error().stack?.includes('dwcp-sim') && leaks.add(type))
   const hook = createHook({ init }).enable()

@@ -80,7 +80,9 @@ async function findWorkload(workload: string, directories: readonly string[], as
   const ended = answers.flatMap(({ answer }) => answer.workloads).filter(({ id, state }) => id === workload && state === 'ended')
   const fate = ended.find(({ reason }) => reason !== undefined)?.reason
   if (ended.some(({ status }) => status === 'lost'))
-    throw cliError('ERR_CLI_NO_WORKLOAD', `${workload} is lost: restore it, or give it up. "dwcp fleet" names the commands`)
+    throw new DwcpError('ERR_CLI_NO_WORKLOAD', `${workload} is lost: restore it, or give it up. "dwcp fleet" names the commands`, {
+      details: { reason: 'lost' },
+    })
   const hint = fate === undefined ? `; there is ${known.join(', ') || 'none at all'}` : ` any more: ${fate}`
   const details = { wasEnded: ended.length > 0 && ended.every(({ cause }) => cause === 'ordered') }
   throw new DwcpError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}${hint}`, { details })

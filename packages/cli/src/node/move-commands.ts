@@ -192,7 +192,7 @@ function printPrepared(report: FleetMigrationReport, output: Output): void {
 }
 
 function printRemote(report: FleetMigrationReport, output: Output): void {
-  const { workload, from, to, epoch, placement, totalMs, pausedMs, rawBytes, wireBytes } = report
+  const { workload, from, to, epoch, placement, prepared, totalMs, pausedMs, rawBytes, wireBytes } = report
   output.line(
     `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(to)}${HAS_SCHEME.test(to) ? '' : ` (epoch ${epoch})`}`,
   )
@@ -201,5 +201,8 @@ function printRemote(report: FleetMigrationReport, output: Output): void {
     `  it came from ${from} in ${formatDuration(totalMs)}${report.isOff ? '' : `, and stood still for ${formatDuration(pausedMs)}`}`,
   )
   output.lines([...reusedLines(report), ...throttleLines(report)], '  ')
-  output.tell(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`, { event: 'migrated', ...report })
+  output.tell(
+    `  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire${prepared ? '; its standby had the rest' : ''}`,
+    { event: 'migrated', ...report },
+  )
 }

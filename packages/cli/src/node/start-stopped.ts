@@ -38,8 +38,8 @@ export async function startStopped(workload: string, directories: readonly strin
   const answer = await call().catch((error: unknown) => {
     if (!isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') && !isDwcpError(error, 'ERR_CLI_NO_WORKLOAD')) throw error
     if (isBundled) return undefined
-    // The name is right, and its node is away.
-    if (error.details?.['node'] !== undefined) throw error
+    // The name is right, and its node is away or it is lost.
+    if (error.details?.['node'] !== undefined || error.details?.['reason'] === 'lost') throw error
     throw usageError(
       `${workload}: give the name of a stopped workload, a .ts, .js or .wasm file, or one of ${BUNDLED.join(', ')} (${error.message})`,
       error,

@@ -1,4 +1,4 @@
-import { LinkedAbort, messageOf, SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { disposable, LinkedAbort, messageOf, SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import {
   type CopyCheck,
   type CopyVerdict,
@@ -65,6 +65,8 @@ export class CopyChecks {
   readonly #atRest = new Map<WorkloadId, CopyVerdict>()
   /** When a check has last found nothing wrong with each copy. */
   readonly #goodMs = { files: new Map<WorkloadId, number>(), bytes: new Map<WorkloadId, number>() }
+  /** The workloads whose comparison after a move has not ended. */
+  readonly #arrived = new WeakSet<object>()
   /** Only one round reads bytes at a time. */
   readonly #reads = new SerialQueue()
   /** Ends the round that reads in the background. */
@@ -111,6 +113,9 @@ export class CopyChecks {
   async compareAfterMove(id: WorkloadId): Promise<void> {
     const { closing, loaded } = this.#life
     const workload = loaded.get(id)
+    if (workload === undefined) return
+    this.#arrived.add(workload)
+    using _pending = disposable(() => void this.#arrived.delete(workload))
     for (let tries = 0; tries < AFTER_MOVE.tries; tries++) {
       await sleepUntilAborted(this.#parts.clock, AFTER_MOVE.pauseMs, closing)
       const [, ...replicas] = this.#life.keepers?.status(id)?.keepers ?? []
@@ -119,6 +124,12 @@ export class CopyChecks {
       const found = await this.compare(id, replicas, closing).catch(() => undefined)
       if (found?.every(({ outcome }) => outcome !== 'not verified')) return
     }
+  }
+
+  /** Whether {@link compareAfterMove} is still to come, or under way. */
+  hasJustArrived(id: WorkloadId): boolean {
+    const workload = this.#life.loaded.get(id)
+    return workload !== undefined && this.#arrived.has(workload)
   }
 
   /** Describes the copies on this node, sorted by name. It reads no disk. */

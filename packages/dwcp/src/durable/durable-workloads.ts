@@ -212,7 +212,7 @@ export class DurableWorkloads implements AsyncDisposable {
       const startsEarly = this.keepers !== undefined && this.stores.of(kind).overlapsArrival === true
       turn.resolve(durableArrival({ ...this.#parts, target, startsEarly, isOwnerOverdue, run, onOver: () => over.resolve() }, source))
       await over.promise
-      if (this.loaded.get(id) !== undefined) void this.checks.compareAfterMove(id)
+      void this.checks.compareAfterMove(id)
     }).then(
       () => this.review(id),
       (error: unknown) => turn.reject(error),

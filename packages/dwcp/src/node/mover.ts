@@ -246,7 +246,9 @@ export class Mover {
     const { calls, closing, counter, migrator, progress, publisher, view } = this.#parts
     await this.#requireTarget(workload.id, target)
     // A move to a replica keeps all copies, and they are compared afterwards. Any other gives one up as soon as it has ended.
-    if (!skipsComparison && !this.#isKeeper(workload.id, target)) await compareForOrder(this.#parts, workload.id, options.signal ?? closing)
+    // The digests that tell a rotten copy from a sound one come from the last owner with that comparison, so the next move waits for it.
+    const isDue = !this.#isKeeper(workload.id, target) || this.#parts.durable.current?.checks.hasJustArrived(workload.id) === true
+    if (!skipsComparison && isDue) await compareForOrder(this.#parts, workload.id, options.signal ?? closing)
     await this.#announce(workload.id, target, options.signal, asksFirst)
     closing.throwIfAborted()
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {

@@ -140,6 +140,21 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     await expect.poll(soundCopies, { ...SOON, interval: 200 }).toBe(2)
   })
 
+  test('is still told from a sound one after moves that follow each other at once', async () => {
+    const { named, settled } = await openMachine()
+    const { keeper, owner } = await settled()
+    const move = (from: Site, to: Site) => from.node.migrate('vm', to.node.id, { exceedDowntime: true })
+    await move(owner, keeper)
+    await whole(keeper)
+    await move(keeper, owner)
+    await expect.poll(async () => FILE_FAULTS.changed(...(await placeIn(keptDisk(keeper)))), SOON).toBeUndefined()
+    // It is refused if the bad copy is still being replaced.
+    await move(owner, keeper).catch(() => undefined)
+    const running = () => ['a', 'b', 'c'].map(named).find((site) => durableOn(site)?.condition === 'running') ?? owner
+    await expect.poll(() => findings(running().node), SOON).toEqual([])
+    await expectPattern(running())
+  })
+
   test('that differs from the replica is not confirmed by a new copy, and that replica is neither drained nor removed', async () => {
     const { a, named } = await openMachine()
     const keeper = named((await whole(a))[0])

@@ -115,7 +115,7 @@ export class IncomingMigrations {
       case 'taken':
         return findIn(this.#incoming.values(), from, question.migration).takenFrames
       case 'sync':
-        if (this.#hasStandbys && freeMemoryBytes() < this.#context.limits.standbySpareBytes) void this.dropStandbys('it is short of memory')
+        if (this.#hasStandbys && this.#isShortOfMemory) void this.dropStandbys('it is short of memory')
         await findIn(this.#incoming.values(), from, question.migration).sync(question.frames)
         return {}
       case 'outcome':
@@ -145,6 +145,10 @@ export class IncomingMigrations {
     for (const each of incoming) each.cancel(reason)
     await Promise.all(incoming.map((each) => each.finished))
     await this.#uninformed.wait()
+  }
+
+  get #isShortOfMemory(): boolean {
+    return freeMemoryBytes() < this.#context.limits.standbySpareBytes
   }
 
   get #hasStandbys(): boolean {
@@ -243,6 +247,7 @@ export class IncomingMigrations {
     const alike = [...this.#incoming.values(), ...this.#preparing.values()].filter((each) => each.isStandby === isStandby).length
     if (isStandby && alike >= limits.maxStandbys)
       throw new DwcpError('ERR_MIGRATION_BUSY', `${self} keeps ${limits.maxStandbys} standbys already`, { retryable: true })
+    if (isStandby && this.#isShortOfMemory) throw new DwcpError('ERR_MIGRATION_BUSY', `${self} is too short of memory for a standby`)
     if (!isStandby && alike + this.#prefetches.size >= limits.maxArrivals)
       throw new DwcpError('ERR_MIGRATION_BUSY', `${limits.maxArrivals} workloads are migrating to this node already; try again later`, {
         retryable: true,

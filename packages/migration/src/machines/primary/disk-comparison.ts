@@ -63,6 +63,10 @@ const GROWTH_MS = 200
 
 const describe = ({ disk, offsetBytes }: Place): string => `the MiB at byte ${offsetBytes} of disk ${disk}`
 
+function refuseFor(reason: string | undefined): void {
+  if (reason !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks on its owner are not copied, because ${reason}`)
+}
+
 /**
  * Compares the disks of a running machine with those of its keepers, chunk by chunk. The guest is never held. What it writes during the
  * comparison of a chunk is left out, since all copies have just got those bytes anew.
@@ -119,6 +123,8 @@ export class DiskComparison {
 
   /** @param tap - Has aborted if writes may have gone unheard. */
   handOver(tap: AbortSignal | undefined): void {
+    // A comparison that was under way when the move began may have found something since.
+    refuseFor(this.#damage ?? this.#difference)
     this.digestsAtHandOver = tap?.aborted === false ? this.#agreed : undefined
   }
 
@@ -127,8 +133,7 @@ export class DiskComparison {
     if (keeper?.isCompared) this.#proven.delete(keeper.name)
     await this.#look()
     const isDisputed = keeper === undefined || (keeper.isCompared && keeper.isWhole && this.#disputes.has(keeper.name))
-    const reason = this.#damage ?? (isDisputed ? this.#difference : undefined)
-    if (reason !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks on its owner are not copied, because ${reason}`)
+    refuseFor(this.#damage ?? (isDisputed ? this.#difference : undefined))
   }
 
   async verify(check: CopyCheck): Promise<CopyVerdict> {

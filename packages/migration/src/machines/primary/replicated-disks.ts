@@ -272,8 +272,8 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   /** Gives the keepers the mark from which the target of a move goes on, behind the last writes of the guest, which has stopped. */
   handOver(digest: string): void {
-    this.#isHandingOver = true
     this.comparison.handOver(this.#tap?.signal)
+    this.#isHandingOver = true
     // Only the target's QEMU gets that bitmap, which takes a millisecond for each disk. If the move fails, a mark with a bitmap follows.
     this.#hasWritten = true
     this.#tellMark(digest)

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventuallyWithin } from '@dwcp/compliance'
 import type { MigrationReport, WorkloadStatus } from '@dwcp/core'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { echoFirmware } from '../machines/echo-firmware.ts'
 import { HOSTS, type HostName, ThreeHosts } from '../machines/three-hosts.ts'
 import { cleanUpLater, FaultyHost } from './faulty-host.ts'
@@ -25,19 +25,15 @@ test.skipIf(!canRunGrayLab)(
     const definitions = join(folder, 'definitions')
     const cache = randomBytes(CACHE_BYTES)
     // The guest's memory holds its disk, as a page cache would.
-    const args = [
-      '-nodefaults',
-      '-bios',
-      'rom',
-      '-device',
-      `loader,file=image,addr=${MIB},force-raw=on`,
-      '-qmp',
-      'unix:user.sock,server=on,wait=off',
-    ]
+    const args = ['-nodefaults', '-bios', 'rom', '-device', `loader,file=image,addr=${MIB},force-raw=on`, '-qmp', 'unix:user.sock']
     const definition = { memory: '32776KiB', accelerator: 'tcg', disks: [{ size: '64MiB', from: 'image' }], ports: [], args }
     mkdirSync(definitions)
     for (const [name, content] of Object.entries({ image: cache, rom: echoFirmware(), 'guest.json': JSON.stringify(definition) }))
       writeFileSync(join(definitions, name), content)
+    // Each QEMU calls this monitor, and the target's is the last.
+    const monitors: Socket[] = []
+    const server = createServer((socket) => monitors.push(socket.on('error', () => undefined))).listen(join(definitions, 'user.sock'))
+    onTestFinished(() => void server.close())
     const faulty = new Map(HOSTS.map((name) => [name, new FaultyHost(join(folder, name), { ...tools, canMount: false })]))
     for (const host of faulty.values()) await host.open()
     await using hosts = new ThreeHosts(folder, definitions, (name) => ({
@@ -58,7 +54,7 @@ test.skipIf(!canRunGrayLab)(
     expect(report.reusedBytes?.memoryFromDisks).toSatisfy((bytes) => bytes > 0 && bytes < CACHE_BYTES / 2)
 
     const saved = join(folder, 'memory')
-    const monitor = connect(join(definitions, 'user.sock'))
+    const monitor = monitors.at(-1) as Socket
     const save = { execute: 'pmemsave', arguments: { val: MIB, size: CACHE_BYTES, filename: saved }, id: 'saved' }
     monitor.write(`{"execute":"qmp_capabilities"}${JSON.stringify(save)}`)
     for await (const answer of monitor) if (String(answer).includes('saved')) break

@@ -138,7 +138,9 @@ test.each([true, false].flatMap((isKeeper) => shareOf('trackers', TRACKERS, 1).m
     await keep(arrived, 'a', a, { checkpoint })
     await counter.raise(arrived)
     expect(checkpoint).not.toHaveBeenCalled()
-    const last = await arrived.digest()
+    // A slice that has used up its budget is followed by one more, after its answer has left.
+    let last = ''
+    await expect.poll(async () => last === (last = await arrived.digest())).toBe(true)
     await arrived.close()
     const recovered = await b.recover('w', 3)
     expect(await recovered.digest()).toBe(last)

@@ -51,7 +51,7 @@ test('data for cloud-init changes nothing before the next start', OPTIONS, async
 test('a snapshot brings back no port and no host that was taken away', OPTIONS, async () => {
   const former = await reservePort()
   const later = await reservePort()
-  const site = await openSite('a', { node: { allowFetch: ['a.test', 'b.test'] } })
+  const site = await openSite('a', { node: { allowFetch: ['a.test:443', 'b.test:443'] } })
   const a = await running({ ports: [`${former}:80`], allow: ['a.test:443'] }, site)
   const call = (verb: string, args?: object): Promise<unknown> =>
     a.node.operations.call(`snapshot.${verb}`, { workload: 'vm', name: 'then', ...args })

@@ -322,5 +322,7 @@ export async function decode(draw: Draw, note: Note, decoder: InstanceType<typeo
   await note([decoder.encoding, decoder.fatal, decoder.ignoreBOM, whole], () =>
     decoder.decode(draw.one([whole, whole.buffer, new DataView(whole.buffer)])),
   )
+  // If the first piece gives no character, Node drops a byte order mark that begins the second, also where it does not begin the text.
+  if (cut > 0 && [0xef, 0xbb, 0xbf].every((byte, at) => whole[cut + at] === byte)) return
   await note(cut, () => decoder.decode(whole.subarray(0, cut), { stream: true }) + decoder.decode(whole.subarray(cut)))
 }

@@ -114,14 +114,18 @@ export async function showDrain(
 ): Promise<DrainReport> {
   const { green, yellow } = output.palette
   using display = await createProgressDisplay(output)
-  let printed = 0
+  // A workload that comes back leaves the list, and enters it again with its next move.
+  const printed = new Set<string>()
+  const isNew = (move: DrainReport['moved'][number]): boolean => !printed.has(JSON.stringify(move))
   const printMoved = ({ moved }: DrainReport, total: number): void => {
     display.end()
-    for (const move of moved.slice(printed)) {
+    for (const [index, move] of moved.entries()) {
+      if (!isNew(move)) continue
+      printed.add(JSON.stringify(move))
       const where = move.isOff
         ? `is off, and its disks are on ${move.to}`
         : `runs on ${move.to}; it stood still for ${formatDuration(move.pausedMs)}`
-      output.line(`${green('✓')} ${++printed}/${total} ${move.workload} ${where}`)
+      output.line(`${green('✓')} ${index + 1}/${total} ${move.workload} ${where}`)
       output.lines(throttleLines(move), '  ')
       output.record(stamped('info', { event: 'moved', ...move }))
     }
@@ -129,7 +133,7 @@ export async function showDrain(
   display.begin('draining')
   const report = await drain((progress) => {
     const { moved, moving, stayed, copies, prepared = [], unprepared = [], total } = progress
-    if (moved.length > printed) {
+    if (moved.some(isNew)) {
       printMoved(progress, total)
       display.begin('draining')
     }

@@ -72,6 +72,7 @@ export function globalsOf(context: Context, own: OwnParts): Globals {
   const inPool =
     (convert: (bytes: Uint8Array, options: ZstdOptions) => Buffer) =>
     (bytes: Uint8Array, options: ZstdOptions, done: (error: unknown, result?: Buffer) => void): void =>
+      // oxlint-disable-next-line promise/no-callback-in-promise -- Node's function takes a callback.
       void pool.compute(thread, simulation.costs.fileCall, () => convert(bytes, options)).then((result) => done(null, result), done)
   const makers: Readonly<Record<string, () => object>> = {
     crypto: () => cryptoOf(context),

@@ -10,7 +10,8 @@ import { packAll } from './pack.mjs'
 import { thirdPartyOverrides } from './third-party.mjs'
 import { capture, root } from './workspace.mjs'
 
-const CORE_BYTES_MAX = 85e6
+/** Automerge takes 38 MB of that. */
+const CORE_BYTES_MAX = 94e6
 
 const work = mkdtempSync(join(tmpdir(), 'dwcp-pack-'))
 try {

@@ -15,6 +15,8 @@ export type {
 } from '@dwcp/acp'
 export {
   type AccessRule,
+  type CheckOf,
+  type CommandCheck,
   type Condition,
   type ConfigurationErrorCode,
   type ConfigurationState,
@@ -31,6 +33,7 @@ export {
   type Kv,
   type KvEntry,
   type KvErrorCode,
+  type KvKept,
   type KvOptions,
   type KvSettings,
   type KvStatus,

@@ -17,8 +17,8 @@ export function* sealed(frames: Iterable<Uint8Array>): Generator<Uint8Array, voi
   yield sealOf(hash.digest())
 }
 
-/** What a restore leaves as it is. */
-export interface Kept {
+/** What a restore leaves as it is. @public */
+export interface KvKept {
   /** These keys keep the values that they have now, or stay absent. The backup is then held in memory. */
   readonly keep?: readonly Selection[]
   /** These do too, but are deleted if the backup lacks them. */
@@ -36,7 +36,7 @@ interface Present {
 export async function* withKept(
   kv: Present,
   backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { keep = [], keepIfInBackup = [], keepsAccess, ...options }: Kept & Signalled,
+  { keep = [], keepIfInBackup = [], keepsAccess, ...options }: KvKept & Signalled,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const check = new BackupCheck()
   const reader = new SnapshotReader()

@@ -1,7 +1,7 @@
 import { checkArray, checkBytes, checkInteger, checkIterable, checkObject, checkOneOf } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { KV_DEFAULTS, type KvSettings } from './access.js'
-import { BackupCheck, type Kept, withKept } from './backup.js'
+import { BackupCheck, type KvKept, withKept } from './backup.js'
 import {
   bytesOf,
   checkedKey,
@@ -194,7 +194,7 @@ export class Kv implements AsyncDisposable {
    */
   async restore(
     backup: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-    options: Signalled & Kept & { readonly dryRun?: boolean } = {},
+    options: Signalled & KvKept & { readonly dryRun?: boolean } = {},
   ): Promise<void> {
     checkIterable('backup', backup)
     checkOptions(options)

@@ -9,8 +9,6 @@ import { type CredentialSource, isDwcpError, type NodeId, type TlsCredentials } 
 import { amstError } from '../errors.js'
 import { credentialsFromKey } from './user-certificates.js'
 
-type Choice = { readonly [Name in 'tls' | 'trust' | 'plaintext' | 'postQuantum']?: unknown }
-
 const FILE = 'key.pem'
 const KEY_BYTES_MAX = 4096
 
@@ -22,7 +20,11 @@ const KEY_BYTES_MAX = 4096
  * @throws `ERR_AMST_TLS` if the key cannot be made or read, or is not this user's alone.
  * @public
  */
-export async function defaultSecurity(nodeId: NodeId, options: Choice, stateHome?: string): Promise<{ readonly tls?: TlsCredentials }> {
+export async function defaultSecurity(
+  nodeId: NodeId,
+  options: { readonly [Name in 'tls' | 'trust' | 'plaintext' | 'postQuantum']?: unknown },
+  stateHome?: string,
+): Promise<{ readonly tls?: TlsCredentials }> {
   if (options.tls || options.plaintext || options.trust || options.postQuantum) return {}
   const userKeyPath = join(stateHome ?? (process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state')), 'dwcp-user', FILE)
   try {
@@ -37,7 +39,7 @@ export async function defaultSecurity(nodeId: NodeId, options: Choice, stateHome
 }
 
 /** The options with {@link defaultSecurity}. Others are not copied, since they may be getters of a class. */
-export async function secured<Options extends Choice>(nodeId: NodeId, options: Options): Promise<Options> {
+export async function secured<Options extends Parameters<typeof defaultSecurity>[1]>(nodeId: NodeId, options: Options): Promise<Options> {
   const { tls } = await defaultSecurity(nodeId, options)
   return tls === undefined ? options : { ...options, tls }
 }

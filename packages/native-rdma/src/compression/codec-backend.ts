@@ -4,6 +4,8 @@ import type { Backend } from '../addon/addon.js'
 export interface ZstdBackend extends Backend {
   /** Always true, since Node itself has zstd. */
   readonly canEncode: boolean
+  /** Always true, since the zstd of Node takes a prefix. */
+  readonly canEncodeWithPrefix: boolean
 }
 
 /** Options of compression that only the addon fully supports. */

@@ -8,7 +8,7 @@ import { compressByZlib, decompressByZlib, isPlainPrefix } from './zstd-zlib.js'
 /** Uses Node's zlib, and decodes in JavaScript what that would misread or could not bound. */
 export function javaScriptZstd(reason: string): ZstdCodec {
   return {
-    backend: { kind: 'js', reason, canEncode: true },
+    backend: { kind: 'js', reason, canEncode: true, canEncodeWithPrefix: true },
     async compress(source, level, prefix, { signal } = {}) {
       signal?.throwIfAborted()
       if (!isPlainPrefix(prefix)) throw unavailable('zstd encoding with this prefix', `${reason}, and Node takes it for a dictionary`)

@@ -4,7 +4,7 @@ import { type Lz4Codec, MAX_TABLE_LOG, type ZstdCodec } from './codec-backend.js
 
 export function nativeZstd(addon: Addon, backend: Backend): ZstdCodec {
   return {
-    backend: { ...backend, canEncode: true },
+    backend: { ...backend, canEncode: true, canEncodeWithPrefix: true },
     compress: (source, level, prefix, { tableLogMax = MAX_TABLE_LOG, signal } = {}) =>
       runJob('zstd', Number.POSITIVE_INFINITY, signal, (stop) => addon.zstdCompress(source, prefix, level, tableLogMax, stop)),
     decompress: (frame, maxBytes, prefix) => withAddonError('a zstd frame', maxBytes, addon.zstdDecompress(frame, prefix, maxBytes)),

@@ -16,7 +16,7 @@ export const systemClock: Clock = {
   nowMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs, callback) {
-    const timer = setTimeout(callback, Math.min(delayMs, LONGEST_TIMER_MS))
+    const timer = setTimeout(callback, Math.min(Math.max(0, delayMs), LONGEST_TIMER_MS))
     // In a browser it is a number.
     if (typeof timer === 'object') timer.unref()
     return { [Symbol.dispose]: () => clearTimeout(timer) }

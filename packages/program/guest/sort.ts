@@ -9,7 +9,7 @@ type List = Record<number, unknown> & { readonly length: number }
 
 /** Shorter lists are sorted by insertion alone. */
 const MIN_MERGE = 64
-/** Shorter lists are not searched for items that rise or fall already. */
+/** `sort` does not search shorter lists for items that rise or fall already, though `toSorted` does. */
 const MIN_RUN_SEARCH = 8
 /** A merge begins to search, and no longer compares item by item, when one run has won so many times in a row. */
 const MIN_GALLOP = 7
@@ -18,7 +18,7 @@ const LONG_LIST = 2000
 const TYPED_ARRAY: Uint8Array = Object.getPrototypeOf(Uint8Array.prototype)
 const engineToSorted = Array.prototype.toSorted
 
-function timsort(items: unknown[], compare: Compare): List {
+function timsort(items: unknown[], compare: Compare, seeksRuns: boolean): List {
   /** The lengths of the sorted runs, which lie side by side up to `end`. */
   const runs: number[] = []
   const state = { items, compare, minGallop: MIN_GALLOP }
@@ -27,7 +27,7 @@ function timsort(items: unknown[], compare: Compare): List {
   let odd = 0
   for (; minRun >= MIN_MERGE; minRun >>= 1) odd |= minRun & 1
   for (let end = 0; end < items.length;) {
-    runs.push(makeRun(items, compare, end, Math.min(end + minRun + odd, items.length)))
+    runs.push(makeRun(items, compare, end, Math.min(end + minRun + odd, items.length), seeksRuns))
     end += back(1)
     while (runs.length > 1) {
       const isBalanced = back(2) > back(1) && back(3) > back(2) + back(1) && (runs.length < 4 || back(4) > back(3) + back(2))
@@ -43,11 +43,11 @@ function timsort(items: unknown[], compare: Compare): List {
 }
 
 /** Sorts the items from `low` on as far as they rise or fall already, and at least up to `least`. Returns how many those are. */
-function makeRun(items: unknown[], compare: Compare, low: number, least: number): number {
+function makeRun(items: unknown[], compare: Compare, low: number, least: number, seeksRuns: boolean): number {
   const { length } = items
   let end = low + 1
   if (end === length) return 1
-  if (length >= MIN_RUN_SEARCH) {
+  if (seeksRuns) {
     const isFalling = +compare(items[end], items[low]) < 0
     for (end++; end < length && +compare(items[end], items[end - 1]) < 0 === isFalling;) end++
     if (isFalling) for (let one = low, other = end - 1; one < other; one++, other--) [items[one], items[other]] = [items[other], items[one]]
@@ -177,13 +177,13 @@ function quickOrder(list: ArrayLike<unknown>, compare: Compare): List | undefine
 }
 
 /** `undefined` comes last without a comparison, and holes come after it. */
-function sortArray(list: List, compare: Compare): List {
+function sortArray(list: List, compare: Compare, isCopy?: boolean): List {
   const { length } = list
   if (length < 2) return list
   const items: unknown[] = []
   let missing = 0
   Array.prototype.forEach.call(list, (item) => (item === undefined ? missing++ : items.push(item)))
-  const sorted = quickOrder(items, compare) ?? timsort(items, compare)
+  const sorted = quickOrder(items, compare) ?? timsort(items, compare, isCopy === true || items.length >= MIN_RUN_SEARCH)
   const count = items.length + missing
   for (let at = 0; at < count; at++) list[at] = sorted[at]
   for (let at = count; at < length; at++) delete list[at]
@@ -200,7 +200,7 @@ function sortNumbers(list: List, compare: Compare): List {
 const copyOfNumbers = (list: object): List => TYPED_ARRAY.toReversed.call(list).toReversed()
 
 /** Without a comparator the order is defined, and the engine's own sort is faster. It also throws for what is no list or no function. */
-function install(prototype: object, sort: (list: List, compare: Compare) => List, copyOf: (list: object) => List): void {
+function install(prototype: object, sort: (list: List, compare: Compare, isCopy?: boolean) => List, copyOf: (list: object) => List): void {
   const engine: Record<'sort' | 'toSorted', (compare: unknown) => unknown> = Object(prototype)
   const { sort: plainSort, toSorted: plainToSorted } = engine
   Object.assign(prototype, {
@@ -208,7 +208,7 @@ function install(prototype: object, sort: (list: List, compare: Compare) => List
       return typeof compare === 'function' && this ? sort(Object(this), compare) : plainSort.call(this, compare)
     },
     toSorted(this: List | null, compare: Compare) {
-      return typeof compare === 'function' && this ? sort(copyOf(this), compare) : plainToSorted.call(this, compare)
+      return typeof compare === 'function' && this ? sort(copyOf(this), compare, true) : plainToSorted.call(this, compare)
     },
   })
 }

@@ -38,15 +38,20 @@ test.skipIf(problem !== undefined && process.env['CI'] !== 'true').each(['source
       running: watch.running,
     })
     const order = (): Promise<MigrationReport> => a.call('migrate', { to: 'b' })
-    // The target holds the whole state back until it is told to go on, so the kill always comes before the transfer.
-    const killAt = (node: MachineNode, event: string) => () =>
-      Promise.all([order().catch(() => undefined), new Promise((resolve) => node.once(event, () => resolve(victim.kill())))])
+    let ordered: Promise<unknown> | undefined
+    // The target holds the whole state back until it is told to go on, so the kill always comes before the transfer. A source that has
+    // offered the machine learns that only when the target is back.
+    const killAt = (node: MachineNode, event: string) => () => {
+      ordered = order().catch(() => undefined)
+      return new Promise((resolve) => node.once(event, () => resolve(victim.kill())))
+    }
 
     for (const fault of [() => victim.kill(), killAt(a, 'progress'), killAt(b, 'arrived')]) {
       await a.call('prepare', { to: 'b' })
       expect(processesIn(home)).toHaveLength(2)
       await fault()
       await victim.start(victim === a ? b : a)
+      await ordered
       const letGo = async (): Promise<object> => b.call('compared').then(situation)
       await expect.poll(letGo, { ...WAIT, timeout: 60_000 }).toEqual({ states: ['running', undefined], qemus, running: 1 })
     }

@@ -115,7 +115,11 @@ const PLANTS: readonly Plant[] = [
   },
   {
     fault: 'a --keep that deletes the last backup of a lost workload',
-    edits: [{ file: 'packages/control/src/backup/take.ts', from: '(one) => !needed.has(one)', to: '(one) => PLANTED || !needed.has(one)' }],
+    edits: [
+      { file: 'packages/control/src/backup/take.ts', from: '(one) => !needed.has(one)', to: '(one) => PLANTED || !needed.has(one)' },
+      // A later backup would otherwise keep it, by building on it.
+      { file: 'packages/control/src/backup/take.ts', from: '{ last: base, key,', to: '{ last: PLANTED ? undefined : base, key,' },
+    ],
     schedule: LOSS,
     says: /^the last backup of w was deleted/,
   },

@@ -40,6 +40,7 @@ test('what is no data is refused in both directions', async () => {
 
 test('a result of a type that the caller lacks is refused by its name', async () => {
   vi.stubGlobal('Float16Array', undefined)
+  Reflect.deleteProperty(globalThis, 'Float16Array')
   onTestFinished(() => void vi.unstubAllGlobals())
   await expect(kit.main.halves()).rejects.toThrow('has no Float16Array')
 })

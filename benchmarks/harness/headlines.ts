@@ -1,5 +1,5 @@
 import { isOfCase } from './rows.js'
-import type { SuiteResult } from './run-suite.js'
+import type { CaseRun, SuiteResult } from './run-suite.js'
 
 /** A figure that people ask for first, beside the strongest program or baseline that does the same. */
 interface Headline {
@@ -20,6 +20,8 @@ const serverOf = (name: string, link: string): Pick<Headline, 'suite' | 'case'> 
 })
 const SLOW = '100 Mbit/s and 40 ms'
 const FAST = '1 Gbit/s and 0.5 ms'
+const preparedOf = (name: string): Pick<Headline, 'suite' | 'case'> => ({ suite: 'machines', case: `${name} prepared, 1 Gbit/s` })
+const SERVERS = Object.entries({ 'application host': 'The application host', PostgreSQL: 'PostgreSQL' })
 const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
 const HOST_DEATH = { suite: 'keepers', case: "the host's death, with the keeper 40 ms away" } as const
@@ -48,6 +50,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… bytes sent', ...serverOf('application host', SLOW), metric: 'bytes' },
     { what: "… its client's longest wait", ...serverOf('application host', SLOW), metric: 'longest wait' },
     { what: `… the move over ${FAST}`, ...serverOf('application host', FAST), metric: 'time' },
+    { what: '… the same, from the order of a prepared move', ...preparedOf('application host'), metric: 'time' },
     { what: `A guest of 512 MiB without a disk moves over ${SLOW}`, ...MACHINE, metric: 'first move: time' },
     { what: '… and comes back in', ...MACHINE, metric: 'way back: time' },
     { what: '… the first move over loopback', ...MACHINE_LOOPBACK },
@@ -55,13 +58,21 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Durable puts to a class over HTTP, by 32 clients', ...PUTS },
     { what: 'A class makes and sorts 50,000 objects, with JSON', ...SORTING },
   ],
-  servers: Object.entries({ 'application host': 'The application host', PostgreSQL: 'PostgreSQL' }).flatMap(([name, title]) => [
+  servers: SERVERS.flatMap(([name, title]) => [
     { what: `${title} over ${SLOW}`, ...serverOf(name, SLOW), metric: 'time' },
     { what: '… bytes sent', ...serverOf(name, SLOW), metric: 'bytes' },
     { what: "… the client's longest wait", ...serverOf(name, SLOW), metric: 'longest wait' },
     { what: `${title} over ${FAST}`, ...serverOf(name, FAST), metric: 'time' },
     { what: "… the client's longest wait", ...serverOf(name, FAST), metric: 'longest wait' },
   ]),
+  prepared: [...SERVERS, ['four guests of 512 MiB leave a host,', 'Four guests of 512 MiB leave a host']].flatMap(
+    ([name = '', title = '']) => [
+      { what: `${title}: from the order`, ...preparedOf(name), metric: 'time' },
+      { what: "… the client's longest wait", ...preparedOf(name), metric: 'longest wait' },
+      { what: '… preparing takes', ...preparedOf(name), metric: 'preparing: time' },
+      { what: '… and keeps in memory', ...preparedOf(name), metric: 'preparing: memory' },
+    ],
+  ),
   machines: [
     { what: '512 MiB over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… bytes sent', ...MACHINE, metric: 'first move: bytes' },
@@ -268,17 +279,23 @@ export function runsOf(shown: readonly Pick<Headline, 'suite' | 'case'>[], resul
     const cases = shown.filter(({ suite }) => suite === result.suite).map((one) => one.case)
     if (cases.length === 0) continue
     const { cpu, cores, node } = result.machine
-    const origin = `${versionsOf(result, cases)}, ${cpu}, ${cores} cores, Node ${node}`
+    const runs = caseRunsOf(result, cases)
+    const nodes = [...new Set(runs.map((run) => run?.node ?? node))].toSorted()
+    const origin = `${versionsOf(runs)}, ${cpu}, ${cores} cores, Node ${nodes.join(' and ')}`
     suitesByOrigin.set(origin, [...(suitesByOrigin.get(origin) ?? []), result.suite])
   }
   return [...suitesByOrigin].map(([origin, suites]) => `\`pnpm bench ${suites.join(' ')}\`: ${origin}.`).join('\n')
 }
 
-/** Each case of a suite can be measured by itself, so a table can have figures of several versions. */
-function versionsOf({ cases = {} }: SuiteResult, shown: readonly string[]): string {
+function caseRunsOf({ cases = {} }: SuiteResult, shown: readonly string[]): readonly (CaseRun | undefined)[] {
   // The name of one case can begin with that of another, so the longest one that fits is meant.
   const runs = Object.entries(cases).toSorted(([one], [other]) => other.length - one.length)
-  const releases = new Set(shown.map((row) => runs.find(([name]) => isOfCase(row, name))?.[1].release))
+  return shown.map((row) => runs.find(([name]) => isOfCase(row, name))?.[1])
+}
+
+/** Each case of a suite can be measured by itself, so a table can have figures of several versions. */
+function versionsOf(runs: readonly (CaseRun | undefined)[]): string {
+  const releases = new Set(runs.map((run) => run?.release))
   const known = [...releases].filter((release) => release !== undefined).toSorted()
   const names = [...known.map((release) => `DWCP ${release}`), ...(releases.has(undefined) ? ['an unrecorded version'] : [])]
   return names.join(' and ')

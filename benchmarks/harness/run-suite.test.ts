@@ -256,6 +256,10 @@ test('figures of another machine do not stay beside new ones', async () => {
   const kept = await run(suiteOfCases(['a', 'b']))
   const fresh = await run(suiteOfCases(['a']))
   expect(mergeResults({ ...kept, machine: { ...kept.machine, cpu: 'another' } }, fresh)).toBe(fresh)
+  const { cases = {} } = mergeResults({ ...kept, machine: { ...kept.machine, node: 'v1' } }, fresh)
+  expect(Object.keys(cases).filter((name) => cases[name]?.node === 'v1')).toEqual(
+    Object.keys(kept.data).filter((name) => !(name in fresh.data)),
+  )
 })
 
 test('only the chosen contenders run: the one of that name, or else those whose names hold the text', async () => {

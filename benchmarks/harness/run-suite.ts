@@ -13,6 +13,8 @@ export interface CaseRun {
   readonly commit?: string
   /** The version that DWCP had. Results whose commit is not in the history lack it. */
   readonly release?: string
+  /** The version of Node, if a later case of the result has had another. */
+  readonly node?: string
   /** The machine's load average over the minute before the case. */
   readonly loadAverage: number
   /** The elapsed time from the opening of the case to its end. */

@@ -144,6 +144,7 @@ export interface FleetMember {
 // biome-ignore format: it is generated
 export interface FleetWorkload {
   readonly id: string
+  /** Tells it from all other workloads of that name, from its creation to its end. A node of 3.4.0 does not tell that of a program. */ readonly uid?: string
   readonly node: string
   readonly status: WorkloadStatusName
   /** Grows with each migration. */ readonly epoch: number
@@ -261,6 +262,7 @@ export interface NodeMigrationReport {
 export interface OffWorkloadStatus {
   readonly status: WorkloadStatusName
   readonly id: string
+  /** Tells it from all other workloads of that name. Only a node of 3.4.0 leaves it out. */ readonly uid?: string
   readonly node: string
   readonly kind: string
   /** Whether `stop` has turned it off. The control loop then leaves it off until somebody starts it. */ readonly isStopped: boolean

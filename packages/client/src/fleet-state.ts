@@ -23,8 +23,8 @@ export interface FleetState {
 export function stateOf({ nodes, workloads, off, down, unloaded = [], problems }: ResultOf<'fleet'>): FleetState {
   // A workload may be in several lists for a moment, and the later entry tells more.
   const entries: readonly WorkloadInfo[] = [
-    ...[...unloaded, ...down].map(({ id, node, status = 'unreachable' }) => ({ id, node, status, isOff: false })),
-    ...off.map(({ id, node, status, kind }) => ({ id, node, status, kind, isOff: true })),
+    ...[...unloaded, ...down].map(({ id, uid, node, status = 'unreachable' }) => ({ id, ...(uid && { uid }), node, status, isOff: false })),
+    ...off.map(({ id, uid, node, status, kind }) => ({ id, ...(uid && { uid }), node, status, kind, isOff: true })),
     ...workloads.toSorted((one, other) => one.epoch - other.epoch).map((one) => ({ ...one, isOff: false })),
   ]
   const byName = new Map(entries.map((one) => [one.id, one]))

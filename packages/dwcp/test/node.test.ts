@@ -55,6 +55,7 @@ describe('a node', () => {
     const a = await node('a')
     expect(await a.run(await loadWorkload('kv'), { id: 'store' })).toEqual({
       id: 'store',
+      uid: expect.any(String),
       status: 'running',
       state: 'running',
       epoch: 1,
@@ -90,7 +91,7 @@ describe('a node', () => {
     await asking
     expect(answers).toBeGreaterThan(0)
     expect(b.workloads()).toMatchObject([{ id: 'chain', state: 'moved', epoch: 3, owner: 'a', address: a.address }])
-    expect(a.workloads()).toEqual([{ id: 'chain', status: 'running', state: 'running', epoch: 3, owner: 'a' }])
+    expect(a.workloads()).toEqual([{ id: 'chain', uid: expect.any(String), status: 'running', state: 'running', epoch: 3, owner: 'a' }])
   })
 
   test('says how the state of a workload was encoded', async () => {
@@ -217,7 +218,9 @@ describe('a node', () => {
     const a = await node('a')
     await a.run(await loadWorkload('kv'), { id: 'w' })
     await a.end('w', 'no longer needed')
-    expect(a.workloads()).toEqual([{ id: 'w', status: 'ended', state: 'ended', epoch: 1, reason: 'no longer needed', cause: 'ordered' }])
+    expect(a.workloads()).toEqual([
+      { id: 'w', uid: expect.any(String), status: 'ended', state: 'ended', epoch: 1, reason: 'no longer needed', cause: 'ordered' },
+    ])
     expect((await a.run(await loadWorkload('kv'), { id: 'w' })).state).toBe('running')
   })
 

@@ -43,11 +43,19 @@ export interface WorkloadDisks {
   readonly problem?: string
 }
 
+/**
+ * The uid of the workload that has these disks, or had those of a snapshot. It is the beginning of their identity, since that passes
+ * unchanged through the nodes and the files of 3.4.0. Disks that replace others of the same workload differ only in the rest.
+ */
+export const uidOfDisks = ({ identity }: Pick<WorkloadDisks, 'identity'>): string => identity.slice(0, 36)
+
 /** What a node adds to the spec of a workload whose driver has a {@link DiskStore}, as the field `boot`. */
 export interface BootOrder {
   readonly note: string
   /** If there are any, the disks get a new identity, which replaces these. */
   readonly replaces: readonly string[]
+  /** Present if the workload has existed before. A new identity then begins with this uid. */
+  readonly uid?: string
   /** Whether the disks are used even if they are a copy, or may be. */
   readonly isForced: boolean
   /** Whether blank disks take the place of those whose files are gone. */

@@ -49,7 +49,7 @@ export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAUL
 export { type Clock, type Random, systemClock } from './clock.js'
 export type { DecodeLimits, Decoder, Encoder, EncoderStats, StateCodec } from './codec.js'
 export { decodeText } from './decode-text.js'
-export type { BootOrder, DiskStore, WorkloadDisks } from './disks.js'
+export { type BootOrder, type DiskStore, uidOfDisks, type WorkloadDisks } from './disks.js'
 export type {
   DriverCapabilities,
   Durability,

@@ -26,6 +26,8 @@ import type { GroupNames } from './stored-cluster.js'
 
 /** The disks on this node of durable workloads that are off. No store of copies has them. */
 export interface RestingDisks {
+  /** The uid of any workload with disks that is here. */
+  uidOf(workload: WorkloadId): string | undefined
   resting(): readonly WorkloadId[]
   isResting(workload: WorkloadId): boolean
   verify(workload: WorkloadId, check: CopyCheck): Promise<CopyVerdict | undefined>

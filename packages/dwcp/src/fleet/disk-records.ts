@@ -1,5 +1,5 @@
 // What nodes say of their disks, and which of those are a workload's newest.
-import type { NodeId, WorkloadDisks, WorkloadId } from '@dwcp/interface'
+import { type NodeId, uidOfDisks, type WorkloadDisks, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
 import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
@@ -24,6 +24,8 @@ export interface NodeDisks extends DiskRecord {
 /** A workload that is off, such as a virtual machine that was stopped, and the node that has its newest disks. */
 export interface OffWorkload {
   readonly id: WorkloadId
+  /** Tells it from all other workloads of that name. Only a node of 3.4.0 leaves it out. */
+  readonly uid?: string
   readonly node: NodeId
   readonly kind: string
   /** Whether `stop` has turned it off. The control loop then leaves it off until somebody starts it. */
@@ -98,7 +100,9 @@ export function isUnrelated({ id, identity, standing }: NodeDisks, newest: reado
 
 /** Lists the workloads that are off, each with its newest disks. */
 export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkloadStatus[] {
-  return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isPending, isStopped, kind, node, problem, sizeBytes }) =>
-    isOff ? [{ id, node, status: deriveStatus({ off: { problem, isPending } }), kind, isStopped, sizeBytes }] : [],
-  )
+  return newestOfEach(all, isUntrusted).flatMap((disks) => {
+    const { id, isOff, isPending, isStopped, kind, node, problem, sizeBytes } = disks
+    const status = deriveStatus({ off: { problem, isPending } })
+    return isOff ? [{ id, uid: uidOfDisks(disks), node, status, kind, isStopped, sizeBytes }] : []
+  })
 }

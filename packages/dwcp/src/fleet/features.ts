@@ -103,6 +103,8 @@ const FEATURES = [
   'followed-calls',
   // It takes `prepare` with a drain that another member passes on.
   'prepared-drains',
+  // It publishes the uids of its workloads, and checks `uid` and `expectedNode` of an order.
+  'uids',
 ] as const
 
 /** Something that a node understands from some version on. */

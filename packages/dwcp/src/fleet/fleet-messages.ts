@@ -35,6 +35,8 @@ export interface Needs {
   readonly hasDefaultReplicas?: boolean
   /** The memory that its start has asked for, if `demand` has the larger one of its guest. That may be another at its next boot. */
   readonly askedBytes?: number
+  /** The uid of a workload that has no other place for it. */
+  readonly uid?: string
 }
 
 /** What a node says of itself in its membership record. */
@@ -101,6 +103,7 @@ export interface EarlyRecord {
 /** A durable workload that a node owns and has not loaded, so that it has no record of its own. */
 export interface Unloaded {
   readonly id: WorkloadId
+  readonly uid?: string
   readonly status?: WorkloadStatusName | undefined
 }
 
@@ -240,6 +243,7 @@ export const NeedsSchema: v.GenericSchema<Needs> = v.object({
   domain: v.exactOptional(v.picklist(['trusted', 'any'])),
   hasDefaultReplicas: v.exactOptional(v.boolean()),
   askedBytes: v.exactOptional(Amount),
+  uid: v.exactOptional(Name),
 })
 
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
@@ -302,6 +306,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   v.object({
     workload: v.object({
       id: Name,
+      uid: v.exactOptional(Name),
       status: Status,
       epoch: Epoch,
       demand: Resources,
@@ -357,7 +362,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
     warnings: v.array(
       v.object({ kind: Name, message: v.string(), workload: v.exactOptional(v.string()), isShared: v.exactOptional(v.boolean()) }),
     ),
-    unloaded: v.exactOptional(v.array(v.object({ id: Name, status: Status }))),
+    unloaded: v.exactOptional(v.array(v.object({ id: Name, uid: v.exactOptional(Name), status: Status }))),
   }),
   v.object({ disks: DiskRecordSchema }),
   v.object({ snapshots: v.object({ workload: Name, names: v.array(Name), takenMs: v.array(Amount) }) }),

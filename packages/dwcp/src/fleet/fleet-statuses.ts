@@ -1,3 +1,4 @@
+import { withoutUndefined } from '@dwcp/base'
 import { decodeEnding, type Grant, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import type { Migrator } from '@dwcp/migration'
 import type { Rulebook } from '../rulebook.js'
@@ -13,6 +14,8 @@ interface StatusParts {
   readonly isConnected: (node: NodeId) => boolean
   /** Whether this node has a copy of a durable workload. */
   readonly hasCopy: (workload: WorkloadId) => boolean
+  /** The life of that copy. */
+  readonly lifeOf: (workload: WorkloadId) => string | undefined
   readonly off: () => readonly OffWorkloadStatus[]
   readonly migrator: Pick<Migrator, 'arrival'>
   readonly ownership: OwnershipLedger
@@ -34,7 +37,7 @@ export class FleetStatuses {
 
   /** The workloads whose owner this node knows, or only one of them. */
   known(only?: WorkloadId): readonly WorkloadStatus[] {
-    const all = this.#byOwnership(only)
+    const all = this.#byOwnership(only).map((one) => ({ ...one, ...withoutUndefined({ uid: one.uid ?? this.#uidElsewhere(one) }) }))
     const lost = new Set(all.some(({ state }) => state === 'ended') ? this.lost(only) : [])
     return all.map((one) => (lost.has(one.id) ? { ...one, status: deriveStatus({ isLost: true }) } : one))
   }
@@ -66,11 +69,12 @@ export class FleetStatuses {
     const { ownership, table } = this.#parts
     const all = only === undefined ? table.statuses() : ownership.known(only) ? [table.status(only)] : []
     // A machine that is off has no owner, so ownership knows only the end of its last run.
-    const off = new Map(all.some(({ state }) => state === 'ended') ? this.#parts.off().map(({ id, status }) => [id, status]) : [])
+    const off = new Map(all.some(({ state }) => state === 'ended') ? this.#parts.off().map((one) => [one.id, one]) : [])
     return all.map((one) => {
       const grant = one.status === 'unknown' ? ownership.known(one.id) : undefined
       if (grant !== undefined) return { ...one, status: deriveStatus(this.#factsElsewhere(grant)) }
-      return { ...one, status: (one.state === 'ended' && off.get(one.id)) || one.status }
+      const { status, uid } = (one.state === 'ended' && off.get(one.id)) || one
+      return { ...one, status, ...withoutUndefined({ uid }) }
     })
   }
 
@@ -107,6 +111,21 @@ export class FleetStatuses {
       const moving = opened.find(({ id, node }) => id === one.id && node === one.node)
       return moving === undefined ? one : { ...one, status: this.#statusOf(moving) }
     })
+  }
+
+  #uidElsewhere({ cause, epoch, id, owner, state }: WorkloadStatus): string | undefined {
+    const { hasGroup, lifeOf, view } = this.#parts
+    const told = view.publishedAs(id).toSorted((one, other) => other.epoch - one.epoch)
+    // Without a group, a namesake may have any epoch.
+    const [current] = told.filter((one) => (one.node === owner ? one.epoch >= epoch : hasGroup && one.epoch === epoch))
+    if (state !== 'ended') return current?.uid ?? (owner && view.uidOfUnloaded(owner, id)) ?? this.#uidBefore(told, epoch)
+    return current?.uid ?? (cause === 'node-dead' ? lifeOf(id) : undefined)
+  }
+
+  /** The uid of a workload whose new owner has yet to publish it. That owner is the target of its move, or one of its keepers. */
+  #uidBefore([last]: readonly PublishedWorkload[], epoch: number): string | undefined {
+    const { lifeOf } = this.#parts
+    return last?.epoch === epoch - 1 && (last.migration !== undefined || lifeOf(last.id) === last.uid) ? last.uid : undefined
   }
 
   #statusOf(published: PublishedWorkload): WorkloadStatusName {

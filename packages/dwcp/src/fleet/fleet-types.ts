@@ -63,6 +63,8 @@ export interface FleetMember {
 /** A workload that runs somewhere in the fleet. */
 export interface FleetWorkload {
   readonly id: WorkloadId
+  /** Tells it from all other workloads of that name, from its creation to its end. A node of 3.4.0 does not tell that of a program. */
+  readonly uid?: string
   readonly node: NodeId
   readonly status: WorkloadStatusName
   /** Grows with each migration. */

@@ -1,7 +1,7 @@
 import type { Member, Membership } from '@dwcp/acp/swim'
 import type { OwnedMap } from '@dwcp/ass'
 import { Notifier, readAddress, withoutUndefined } from '@dwcp/base'
-import type { Clock, NodeId, WorkloadId } from '@dwcp/interface'
+import { type Clock, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
@@ -168,6 +168,12 @@ export class FleetView implements Disposable {
     if (record === undefined || !('warnings' in record)) return undefined
     if (record.unloaded) return record.unloaded.find(({ id }) => id === workload)?.status
     return record.warnings.some((one) => one.kind === 'workload' && one.workload === workload) ? 'failed' : undefined
+  }
+
+  /** The uid that another node has told of a workload that it owns and has not loaded. */
+  uidOfUnloaded(node: NodeId, workload: WorkloadId): string | undefined {
+    const record = this.#record(node, 'warnings')
+    return record && 'warnings' in record ? record.unloaded?.find(({ id }) => id === workload)?.uid : undefined
   }
 
   /** The members of the group that another node leads. Undefined unless it is alive and leads one. */
@@ -340,7 +346,10 @@ export class FleetView implements Disposable {
     if (record === undefined || !('workload' in record)) return []
     const { instance, workload } = record
     const isOfFormer = instance !== undefined && instance !== (this.#parts.membership.instanceOf?.(node) ?? instance)
-    return [{ ...workload, node, ...(isOfFormer && { status: deriveStatus({ isOwnerSilent: true }) }) }]
+    // A node of 3.4.0 tells the uid of a machine only with its disks.
+    const stored = workload.uid === undefined && workload.kind !== undefined ? this.#record(node, `disks/${workload.id}`) : undefined
+    const uid = stored && 'disks' in stored && !stored.disks.isOff && { uid: uidOfDisks(stored.disks) }
+    return [{ ...workload, ...uid, node, ...(isOfFormer && { status: deriveStatus({ isOwnerSilent: true }) }) }]
   }
 
   #record(node: NodeId, key: string): FleetRecord | undefined {

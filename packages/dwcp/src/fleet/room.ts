@@ -88,10 +88,6 @@ export class Room {
     this.reserve(workload, withKind(this.takeExpected(workload, from), kind), this.#parts.clock.monotonicMs() + PREPARE_MS)
   }
 
-  arrived(workload: WorkloadId): void {
-    this.restore(workload, this.needsOf(workload))
-  }
-
   /** Reserves room for a workload that this node has to run, even if it is full. */
   restore(workload: WorkloadId, needs: Needs): void {
     this.#reserved.set(workload, { needs, untilMs: 0 })
@@ -123,8 +119,8 @@ export function withKind({ kind: _former, ...needs }: Needs, kind: string): Need
 }
 
 /** The needs as a start has named them, for the next one. */
-export function asAsked(given: Needs): Omit<Needs, 'askedBytes' | 'hasDefaultReplicas' | 'kind'> {
-  const { askedBytes, hasDefaultReplicas: _default, kind: _kind, ...needs } = given
+export function asAsked(given: Needs): Omit<Needs, 'askedBytes' | 'hasDefaultReplicas' | 'kind' | 'uid'> {
+  const { askedBytes, hasDefaultReplicas: _default, kind: _kind, uid: _uid, ...needs } = given
   return { ...needs, demand: { ...needs.demand, memoryBytes: askedBytes ?? needs.demand.memoryBytes } }
 }
 

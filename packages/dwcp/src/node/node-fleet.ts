@@ -188,6 +188,7 @@ export function openFleet(
     self: options.id,
     hasGroup: group !== undefined,
     isConnected: (node) => network.isConnected(node),
+    lifeOf: (workload) => runtime.durable.lifeOf(workload),
     hasCopy: (workload) => runtime.durable.current?.stores.get(workload) !== undefined,
     off: () => disks.off(),
     rules: context.rules,
@@ -309,7 +310,7 @@ export function metadataOf({ diskWatch, flags, group, kinds, network: { homes, r
 
 function workloadsHere(
   { room, survivors }: NodeContext,
-  { durable: { current }, migrator, ownership, progress, sources, table }: Runtime,
+  { durable: { current }, migrator, ownership, progress, sources, table, uids }: Runtime,
   program: WorkloadId | undefined,
 ): readonly Omit<PublishedWorkload, 'node'>[] {
   const names = table.names().filter((id) => program === undefined || id === program || programOfShard(id) === program)
@@ -335,6 +336,7 @@ function workloadsHere(
       epoch: grant?.epoch ?? 0,
       demand,
       ...withoutUndefined({
+        uid: own?.uid ?? uids.own(id, grant?.epoch ?? 0),
         migration,
         standby: own?.standby,
         from,
@@ -355,7 +357,8 @@ function workloadsHere(
 function unloadedHere(self: NodeId, { durable, ownership, table }: Runtime): { readonly unloaded?: readonly Unloaded[] } {
   const grants = durable.current === undefined ? [] : ownership.allKnown(self)
   const ids = grants.flatMap(({ workload }) => (table.isDurable(workload) && table.find(workload) === undefined ? [workload] : []))
-  return ids.length === 0 ? {} : { unloaded: ids.slice(0, UNLOADED_LISTED_MAX).map((id) => ({ id, status: table.status(id).status })) }
+  const statuses = ids.slice(0, UNLOADED_LISTED_MAX).map((id) => table.status(id))
+  return ids.length === 0 ? {} : { unloaded: statuses.map(({ id, status, uid }) => ({ id, status, ...withoutUndefined({ uid }) })) }
 }
 
 /** Leaves out what changes with each request. */

@@ -44,6 +44,7 @@ import { NodeQueue } from '../node-queue.js'
 import type { Own } from '../owned.js'
 import type { Rulebook } from '../rulebook.js'
 import { Standbys } from '../scheduling/standbys.js'
+import { WorkloadUids } from '../workload-uids.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
 import { deleteEndedBaselines } from '../workloads/ended-baselines.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
@@ -86,6 +87,7 @@ export interface NodeContext {
 export interface Runtime extends AsyncDisposable {
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
+  readonly uids: WorkloadUids
   readonly queue: NodeQueue
   readonly durable: LazyDurable
   readonly migrator: Migrator
@@ -121,12 +123,22 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
   const ownership = group?.ownership ?? own(createJournalOwnership(id, { journal, transport, clock, logger }))
   const common = { self: id, journal, ownership, closing, clock, logger, onChange }
+  const hasDisks = (workload: WorkloadId): boolean => kinds.find(room.needsOf(workload).kind)?.disks !== undefined
+  const uids: WorkloadUids = new WorkloadUids({
+    hasDisks,
+    ofDisks: (workload) => durable.disks?.uidOf(workload),
+    lineageOf: group ? undefined : (workload) => journal.get(workload)?.lineage,
+    isDurable: (workload) => table.isDurable(workload),
+    lifeOf: (workload) => durable.lifeOf(workload),
+    announced: (workload) => room.needsOf(workload).uid,
+  })
   const table: WorkloadTable = new WorkloadTable({
     ...common,
     address: (node) => peers.lookup(node)[0],
     phase: (workload) => migrator.phase(workload),
     standby: (workload) => standbys.status(workload),
     isArriving: (workload) => migrator.arrival(workload) !== undefined,
+    uid: ({ epoch, workload }) => (table.has(workload) ? uids.own(workload, epoch) : uids.last(workload, epoch)),
     kind: (workload) => room.needsOf(workload).kind,
     warnings: (workload) => hooks.warningsOf?.(workload),
     declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
@@ -180,12 +192,13 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     durableTarget: async (source, kind) => (await durable.open()).target(source, kind),
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
-      room.arrived(workload.id)
+      // A source of 3.4.0 announces no uid.
+      room.restore(workload.id, uids.withUid(room.needsOf(workload.id), grant.keepers !== undefined || hasDisks(workload.id)))
       context.counter.arrived(workload.id, from)
       if (grant.keepers === undefined) table.add(asHosted(workload), grant)
     },
     onPhase: (workload, phase) => phases.send({ workload, phase }),
-    admit: (workload, _from, arrival) => admit({ ...context, requireNoSecrets }, workload, arrival),
+    admit: (workload, _from, arrival) => admit({ ...context, requireNoSecrets, table, uids }, workload, arrival),
     advisor,
     usesPipe,
     rateOf,
@@ -207,6 +220,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   const parts = {
     ownership,
     table,
+    uids,
     queue,
     durable,
     migrator,
@@ -244,7 +258,7 @@ export async function requireAllowed(
 }
 
 async function admit(
-  context: NodeContext & Pick<DurableParts['peers'], 'requireNoSecrets'>,
+  context: NodeContext & Pick<DurableParts['peers'], 'requireNoSecrets'> & Pick<Runtime, 'table' | 'uids'>,
   workload: WorkloadId,
   { isPrefetch, manifest: { kind }, principal }: Arrival,
 ): Promise<void> {
@@ -255,6 +269,7 @@ async function admit(
   await group?.recovered
   await requireAllowed(context, workload, context.options.id)
   await context.requireNoSecrets(workload, from)
+  if (!context.table.has(workload)) await context.uids.untilUnpinned(workload, context.closing)
   if (!isPrefetch) room.admit(workload, from, kind)
   if (survivors.outlivesNode(workload)) await survivors.save()
   network.links.use(from, 'state')

@@ -20,7 +20,10 @@ import { possibleHosts } from './host-traits.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
-interface StarterParts extends DurableRunParts, Pick<NodeContext, 'kinds' | 'room' | 'rules' | 'survivors'>, Pick<Runtime, 'queue'> {
+interface StarterParts
+  extends DurableRunParts,
+    Pick<NodeContext, 'kinds' | 'room' | 'rules' | 'survivors'>,
+    Pick<Runtime, 'queue' | 'uids'> {
   readonly scheduler: Scheduler
   readonly view: FleetView
   readonly publisher: Publisher
@@ -152,6 +155,9 @@ export class Starter {
     await table.endIfFinished(workload)
     await disks.freeName(launch)
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
+    // The orders on a workload with disks start it themselves.
+    if (launch.hasDisks === undefined && !launch.isOff && !table.has(workload))
+      await this.#parts.uids.untilUnpinned(workload, signal ?? closing)
     if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
     const start = async (): Promise<WorkloadStatus> => {
       signal?.throwIfAborted()
@@ -162,7 +168,7 @@ export class Starter {
       // Only this node says whether the workload is durable.
       const spec = { ...(await disks.prepareBoot(launch, driver)), ...hosts, ...(driver.durability && { durable: settings }) }
       if (launch.isOff) room.restore(workload, needs)
-      else room.reserve(workload, needs)
+      else room.reserve(workload, this.#parts.uids.withUid(needs, settings !== undefined || driver.disks !== undefined))
       if (survivors.outlivesNode(workload)) await survivors.save()
       try {
         if (settings !== undefined) await (await durable.open()).begin(driver.kind, spec, settings)
@@ -172,6 +178,8 @@ export class Starter {
         if (driver.disks) await disks.local.read(workload).catch(() => undefined)
         throw error
       }
+      // The status has the uid of the disks. Best effort: the next look reads them again.
+      if (driver.disks) await disks.local.read(workload).catch(() => undefined)
       return table.status(workload)
     }
     // Nobody repeats a start from a checkpoint, and an older loop would count a refusal against the image of a machine.
@@ -230,7 +238,7 @@ export class Starter {
       status: published.status,
       ...withoutUndefined({ reason: published.durable?.reason }),
     }
-    const details = withoutUndefined({ address, kind: needs.kind, whyEmulated: published?.whyEmulated })
+    const details = withoutUndefined({ uid: published?.uid, address, kind: needs.kind, whyEmulated: published?.whyEmulated })
     return { id: workload, status: 'running', state: 'running', epoch, owner: node, ...details, ...lack }
   }
 

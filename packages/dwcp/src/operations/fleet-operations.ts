@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { isUnrelated } from '../fleet/disk-records.js'
 import type { FleetMember } from '../fleet/fleet-types.js'
@@ -22,7 +22,7 @@ const View = v.object({
   nodes: v.array(Described('FleetMember')),
   workloads: v.array(Described('FleetWorkload')),
   off: v.array(Described('OffWorkloadStatus')),
-  unloaded: v.optional(v.array(v.object({ id: Text, node: Text, status: StatusName }))),
+  unloaded: v.optional(v.array(v.object({ id: Text, uid: v.optional(Text), node: Text, status: StatusName }))),
   unrelatedDisks: v.array(v.object({ id: Text, node: Text, sizeBytes: Count })),
   links: v.array(Described('FleetLinkStatus')),
   relayed: v.optional(v.array(Described('RelayedLink'))),
@@ -105,7 +105,7 @@ async function viewOf(parts: OperationParts) {
   const unloaded = parts.node
     .workloads()
     .filter((one) => one.state !== 'ended' && one.status !== 'unknown' && !listed.has(one.id))
-    .map((one) => ({ id: one.id, node: one.owner ?? id, status: one.status }))
+    .map((one) => ({ id: one.id, ...withoutUndefined({ uid: one.uid }), node: one.owner ?? id, status: one.status }))
   return {
     name: fleet.name,
     self: id,

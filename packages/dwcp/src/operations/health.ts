@@ -27,7 +27,7 @@ const RULES_MS = 1000
 
 export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknown, object | undefined>>> = {
   group: v.optional(Group),
-  down: v.array(v.object({ id: Text, node: Text, status: v.optional(StatusName), isDurable: v.boolean() })),
+  down: v.array(v.object({ id: Text, uid: v.optional(Text), node: Text, status: v.optional(StatusName), isDurable: v.boolean() })),
   problems: v.array(v.object({ kind: Text, message: v.string(), node: v.optional(Text), workload: v.optional(Text) })),
 }
 
@@ -73,7 +73,11 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
       .flatMap((one) => loneDisksProblems(one, context.group && node.ownership.known(one.id))),
     ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node) && !isRepeated(one))),
   ]
-  return { ...withoutUndefined({ group }), down: [...lost, ...down], problems }
+  const withUid = (one: DownWorkload): DownWorkload => {
+    const told = fleet.view.publishedAs(one.id).find((each) => each.node === one.node)
+    return { ...one, ...withoutUndefined({ uid: (group && fleet.statuses.known(one.id)[0]?.uid) ?? told?.uid }) }
+  }
+  return { ...withoutUndefined({ group }), down: [...lost, ...down].map(withUid), problems }
 }
 
 /** @throws `ERR_CORE_NO_GROUP` */

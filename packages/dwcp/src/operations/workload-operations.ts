@@ -151,6 +151,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       prepare: Flag,
     }),
     newArguments: ['prepare'],
+    expects: 'here',
     result: Described('NodeMigrationReport'),
     events: Described('MigrationProgress'),
     async handle({ workload, to, ...options }, { emit, fleet, node, signal }) {
@@ -188,6 +189,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     summary: 'Gives a node a baseline of a workload of this node. Events tell the progress.',
     ...ADMINISTER,
     args: v.object({ workload: Text, to: Text }),
+    expects: 'here',
     result: Described('PrefetchReport'),
     events: Described('MigrationProgress'),
     handle: async ({ workload, to }, { emit, node, signal }) =>

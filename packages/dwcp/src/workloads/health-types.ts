@@ -14,6 +14,8 @@ export interface Problem {
 /** A workload that is lost or has not ended, and that no node of the fleet is known to run. */
 export interface DownWorkload {
   readonly id: WorkloadId
+  /** Absent if this node has not heard it. */
+  readonly uid?: string
   /** Its last owner. If that is only cut off, the workload may still run there. */
   readonly node: NodeId
   readonly status: WorkloadStatusName

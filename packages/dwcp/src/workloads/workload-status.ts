@@ -62,6 +62,8 @@ export interface StandbyStatus {
 /** How one workload does and where it is, as far as this node knows. */
 export interface WorkloadStatus {
   readonly id: WorkloadId
+  /** Tells it from all other workloads of that name, from its creation to its end. Absent if this node has not heard it. */
+  readonly uid?: string
   /** How it does, on whichever node it is. The other fields give the details. */
   readonly status: WorkloadStatusName
   readonly state: WorkloadState

@@ -61,6 +61,7 @@ interface TableParts {
   readonly phase: (workload: WorkloadId) => MigrationPhase | undefined
   readonly standby?: (workload: WorkloadId) => WorkloadStatus['standby']
   readonly isArriving: (workload: WorkloadId) => boolean
+  readonly uid?: (grant: Grant) => string | undefined
   readonly kind: (workload: WorkloadId) => string | undefined
   readonly declaredStop: (kind: string | undefined) => DriverCapabilities['stop']
   readonly warnings?: (workload: WorkloadId) => readonly string[] | undefined
@@ -331,7 +332,7 @@ export class WorkloadTable {
   }
 
   #describe(grant: Grant): WorkloadStatus {
-    const facts = this.#factsOf(grant)
+    const facts = { ...this.#factsOf(grant), ...withoutUndefined({ uid: this.#parts.uid?.(grant) }) }
     return { ...facts, status: deriveStatus({ ...facts, activity: this.#activityOf(facts) }) }
   }
 

@@ -17,6 +17,7 @@ import {
   type Logger,
   type NodeId,
   type OwnershipLedger,
+  uidOfDisks,
   type WorkloadDisks,
   type WorkloadId,
 } from '@dwcp/interface'
@@ -26,6 +27,7 @@ import { Broadcast } from '../../broadcast.js'
 import { type DiskRecord, DiskRecordSchema } from '../../fleet/disk-records.js'
 import type { ArchiveRequest, Needs } from '../../fleet/fleet-messages.js'
 import type { Room } from '../../fleet/room.js'
+import type { WorkloadUids } from '../../workload-uids.js'
 import type { WorkloadTable } from '../../workloads/workload-table.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
@@ -39,6 +41,7 @@ export interface DiskParts {
   readonly kinds: Kinds
   readonly room: Room
   readonly table: WorkloadTable
+  readonly uids: Pick<WorkloadUids, 'untilUnpinned'>
   readonly ownership: OwnershipLedger
   readonly migrator: Pick<Migrator, 'arrival' | 'dropStandbys' | 'isBusy' | 'keepsStandby' | 'phase'>
   readonly codec: Pick<PageCodec, 'forget'>
@@ -98,6 +101,8 @@ export class LocalDisks implements AsyncDisposable {
   readonly marks: DiskMarks
   readonly #parts: DiskParts
   readonly #entries = new Map<WorkloadId, Entry>()
+  /** The uids of the workloads that are here. Those without disks have no entry. */
+  readonly #uids = new WeakMap<HostedWorkload, string>()
   readonly #reads = new SerialQueue()
   readonly #lingering = new Map<WorkloadId, Disposable>()
   /** What an earlier process has published for a kind whose driver this one lacks. Those disks are still here. */
@@ -118,6 +123,13 @@ export class LocalDisks implements AsyncDisposable {
 
   records(): readonly DiskRecord[] {
     return [...this.#unread, ...[...this.#entries.values()].map(({ record }) => record)]
+  }
+
+  /** The uid of a workload that is here, once its disks have been read. */
+  uidOf(workload: WorkloadId): string | undefined {
+    const here = this.#parts.table.find(workload)
+    const record = this.#entries.get(workload)?.record
+    return here ? this.#uids.get(here) : record && uidOfDisks(record)
   }
 
   /** What a workload needed when it last ran. */
@@ -146,14 +158,20 @@ export class LocalDisks implements AsyncDisposable {
         }
       for (const workload of gone) this.#set(workload, undefined)
     })
+    const { table } = this.#parts
+    for (const id of table.names()) if (table.find(id)?.detach && this.uidOf(id) === undefined) await this.read(id)
   }
 
   /** Reads the disks of one workload again. */
   read(workload: WorkloadId): Promise<DiskRecord | undefined> {
     return this.#reads.run(async () => {
+      const here = this.#parts.table.find(workload)
       const found = await this.#find(workload)
+      const isNews = here !== undefined && found !== undefined && !this.#uids.has(here)
+      if (isNews) this.#uids.set(here, uidOfDisks(found.disks))
       if (found?.kind === MACHINE_KIND) this.#recallDemand(workload, found.disks)
       this.#set(workload, found && this.#entryOf(found.kind, found.disks))
+      if (isNews) this.changes.send(workload)
       const record = this.#entries.get(workload)?.record
       // Best effort, as on a full disk: the next look tries again.
       if (record !== undefined && !this.#parts.closing.aborted) await this.marks.follow(record).catch(() => undefined)
@@ -221,6 +239,7 @@ export class LocalDisks implements AsyncDisposable {
   /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
   async delete(workload: WorkloadId, seen: Pick<DiskRecord, 'identity' | 'generation'>): Promise<void> {
     const { codec, kinds, migrator, options, table } = this.#parts
+    if (!table.has(workload)) await this.#parts.uids.untilUnpinned(workload, this.#parts.closing)
     await Promise.all([this.releaseIfOff(workload), migrator.dropStandbys('its disks there are deleted', workload)])
     if (table.has(workload) || migrator.arrival(workload) !== undefined)
       throw new DwcpError('ERR_CORE_DISKS', `${workload} is on or moving on ${options.id}: stop it first`, { details: { workload } })

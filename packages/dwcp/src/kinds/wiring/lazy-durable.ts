@@ -32,6 +32,12 @@ export class LazyDurable implements AsyncDisposable {
     return this.#opened?.life
   }
 
+  /** The life of a workload's state, if this node has a readable copy that tells one. */
+  lifeOf(id: string): string | undefined {
+    const { loaded, stores } = this.current ?? {}
+    return (loaded?.get(id)?.replica.position ?? stores?.get(id)?.content)?.life || undefined
+  }
+
   async openIfStored(): Promise<void> {
     const { dataDirectory, ownership, self } = this.#parts
     const ownsOne = ownership.allKnown().some(({ keepers, owner }) => keepers !== undefined && owner === self)

@@ -32,4 +32,4 @@ export function withDryRun<Entry extends Previewable>(entry: Entry): Entry {
   }
 }
 
-const isObjectSchema = (schema: object): schema is { readonly entries: v.ObjectEntries } => 'entries' in schema
+export const isObjectSchema = (schema: object): schema is { readonly entries: v.ObjectEntries } => 'entries' in schema

@@ -5,9 +5,10 @@ import { Epoch, type Origin } from '../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../limits.js'
 import { deriveStatus, LOST_IN_WORDS, statusInWords, type WorkloadStatus } from '../../workloads/workload-status.js'
 import { DryRunSchema, isDryRun } from './dry-run.js'
+import { EXPECTATIONS, expectationsFor, withoutExpectations } from './expectations.js'
 import { type Operation, type OperationContext, operationError } from './operation.js'
 
-const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch) })
+const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch), ...EXPECTATIONS })
 
 /** Carries an operation out here, unless it names another `epoch` than its workload has. @throws `ERR_OWNERSHIP_EPOCH` */
 export async function handleAsOwner(entry: Operation, args: unknown, context: OperationContext<object>): Promise<unknown> {
@@ -29,7 +30,8 @@ export async function forwardOrHandle(
   if (forwarding === undefined) return entry.handle(args, context)
   const { fleet, node, signal } = context
   context.context.closing.throwIfAborted()
-  const { workload, ...guard } = v.parse(Subject, args)
+  const { epoch, ...expected } = v.parse(Subject, args)
+  const { workload } = expected
   const owner =
     context.runtime.table.has(workload) || forwarding.needsNoOwner?.(workload, context)
       ? node.id
@@ -38,15 +40,16 @@ export async function forwardOrHandle(
   let result: unknown
   if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {
-    const request = await forwarding.request(args, context, owner)
+    const order = withoutExpectations(args)
+    const request = await forwarding.request(order, context, owner)
     if (request.kind !== 'migrate' && !fleet.view.supports(owner, forwarding.feature ?? 'forwarded-orders')) {
       const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or run the command there'}`
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
-    const added = newArgumentsFor(owner, entry, args, context)
+    const added = { ...newArgumentsFor(owner, entry, order, context), ...(await expectationsFor(owner, expected, context)) }
     const isFollowed = context.isFollowed && entry.events !== undefined && fleet.view.supports(owner, 'followed-calls')
     const onEvent = isFollowed ? context.emit : undefined
-    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined(guard), ...origin }, signal, onEvent)
+    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined({ epoch }), ...origin }, signal, onEvent)
     if (!v.is(entry.preview !== undefined && isDryRun(args) ? DryRunSchema : entry.result, result))
       throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
   }

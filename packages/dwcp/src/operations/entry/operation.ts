@@ -7,7 +7,9 @@ import type { DwcpNode } from '../../node/node-options.js'
 import type { ProgramParts } from '../../node/node-programs.js'
 import type { AddedOperation, OperationCall, ReadonlyResult } from '../../node/operation-types.js'
 import type { NodeContext, Runtime } from '../../node/runtime.js'
+import type { Expected } from '../../workload-uids.js'
 import { withDryRun } from './dry-run.js'
+import { withExpectations } from './expectations.js'
 
 /** The parts of a node that its operations work with. */
 export interface OperationParts {
@@ -26,6 +28,8 @@ export interface OperationContext<Event = never> extends OperationParts, Omit<Op
   readonly send: (event: Event) => Promise<void>
   /** Whether the caller takes events. Only then do other nodes send theirs. */
   readonly isFollowed: boolean
+  /** Present if the order names the `uid` or the `expectedNode` of its workload. */
+  readonly expected?: Expected | undefined
 }
 
 /** An entry of the table. */
@@ -36,6 +40,11 @@ export interface Operation<Args = unknown, Result = unknown, Event = object>
   readonly args: v.GenericSchema<unknown, Args>
   readonly result: v.GenericSchema<unknown, Result>
   readonly events?: v.GenericSchema<unknown, Event>
+  /**
+   * Present if it takes `uid` and `expectedNode`. They are checked `here` before its handler runs, or the handler checks `expected` of its
+   * context. @defaultValue `'here'` with `forwarding`
+   */
+  readonly expects?: 'here' | 'by itself'
   /** Present if the owner of the argument `workload` carries it out. */
   readonly forwarding?: {
     /** What the owner must understand, if that is more than the orders of 3.0.0. */
@@ -68,7 +77,7 @@ export const INSPECT: Access = { ...ADMINISTER, isChange: false, isRead: true }
 
 /** Has the compiler check a handler against its schemas. An operation refuses the name of a spec, unless it says that it can take one. */
 export function operation<Args, Result, Event extends object = never>(entry: Operation<Args, Result, Event>): Operation {
-  return withDryRun({ needsOneWorkload: true, ...entry })
+  return withExpectations(withDryRun({ needsOneWorkload: true, ...entry }))
 }
 
 /** @throws `ERR_CORE_OPERATION`, which names the first argument that is wrong. */

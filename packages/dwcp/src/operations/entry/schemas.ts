@@ -26,6 +26,7 @@ export const StateName: v.GenericSchema<string> = v.pipe(Text, v.description('Wo
 export const ReadProgress: v.GenericSchema<{ readonly readBytes: number }> = v.object({ readBytes: Count })
 const STATUS = {
   id: Text,
+  uid: v.optional(Text),
   status: v.optional(StatusName),
   state: StateName,
   epoch: Count,

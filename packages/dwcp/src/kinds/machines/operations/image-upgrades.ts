@@ -3,6 +3,7 @@ import { DwcpError, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ImageSchema } from '../../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../../limits.js'
+import { expectationsFor, requireAsExpected } from '../../../operations/entry/expectations.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, Described, EnvValues, Flag, StateName, Status, StatusName, Text } from '../../../operations/entry/schemas.js'
@@ -40,6 +41,7 @@ export const IMAGE_UPGRADE_OPERATIONS: Operations = {
     ...DEPLOY,
     audited: ['workload', 'digest'],
     args: v.object({ ...Upgrade.entries, digest: Digest }),
+    expects: 'by itself',
     result: Upgraded,
     handle: ({ digest, ...order }, context) =>
       // The control loop names an image that its node keeps for a spec.
@@ -55,7 +57,8 @@ export const IMAGE_UPGRADE_OPERATIONS: Operations = {
               'ERR_CORE_OLDER_NODE',
               `${workload} is on ${owner}, whose older version has no upgrades of images: upgrade it`,
             )
-          const request = { ...withoutUndefined({ ...order, onBehalfOf: principal }), kind: 'upgrade-image', workload } as const
+          const checked = context.expected && (await expectationsFor(owner, context.expected, context))
+          const request = { ...checked, ...withoutUndefined({ ...order, onBehalfOf: principal }), kind: 'upgrade-image', workload } as const
           const answer = await fleet.launches.send({ ...LAUNCH, workload, image }, { to: owner, isPlain: false, signal }, (sent) =>
             fleet.calls.call(owner, { ...request, image: sent.image }, signal),
           )
@@ -73,6 +76,7 @@ export const IMAGE_PEER_OPERATIONS: Operations = {
     summary: 'Gives a machine of this node a new version of its image.',
     right: 'deploy',
     args: v.object({ ...Upgrade.entries, image: ImageSchema }),
+    expects: 'by itself',
     result: Status,
     handle: ({ image: named, ...order }, context) =>
       context.fleet.launches.receive({ ...LAUNCH, kind: 'run', workload: order.workload, image: named }, ({ image }) =>
@@ -101,7 +105,9 @@ async function upgradeHere(
   image: WorkloadImage | undefined,
   context: OperationContext,
 ): Promise<WorkloadStatus> {
-  const { ownership, table } = context.runtime
+  const { ownership, table, uids } = context.runtime
+  using _pinned = uids.pin(order.workload)
+  if (context.expected) await requireAsExpected(context.expected, context)
   if (epoch !== undefined && epoch !== ownership.known(order.workload)?.epoch)
     throw new DwcpError(
       'ERR_OWNERSHIP_EPOCH',

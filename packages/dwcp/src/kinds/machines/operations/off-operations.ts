@@ -1,5 +1,5 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { giveUpState } from '../../../durable/give-up-state.js'
 import { isUnrelated, keyOfDisks, type NodeDisks, NodeDisksSchema } from '../../../fleet/disk-records.js'
@@ -9,6 +9,7 @@ import { DEPLOY, type OperationContext, type Operations, operation } from '../..
 import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../../scheduling/run-options.js'
+import { requireExpected } from '../../../workload-uids.js'
 import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
 import type { MachineOptions, MachineSpec } from '../../run-spec.js'
 import { isEqualCopy } from '../off-copies.js'
@@ -40,6 +41,7 @@ export const DISK_OPERATIONS: Operations = {
     ...DEPLOY,
     tenants: 'confined',
     args: v.object({ workload: Text, on: v.optional(Text) }),
+    expects: 'by itself',
     result: v.object({
       deleted: v.array(v.object({ ...DISKS, isGivenUp: v.optional(v.boolean()) })),
       kept: v.array(v.object({ ...DISKS, reason: Text })),
@@ -139,7 +141,7 @@ export async function startMachine(
 function chooseDisks(
   workload: WorkloadId,
   on: NodeId | undefined,
-  { context, fleet, role, tenant }: OperationContext,
+  { context, expected, fleet, role, tenant }: OperationContext,
 ): Promise<readonly Chosen[]> {
   return callAsTenant(role && tenant, workload, async () => {
     const survey = await fleet.disks.survey(workload)
@@ -160,6 +162,7 @@ function chooseDisks(
     const missing = { details: { workload, reason: 'missing' } }
     if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, missing)
     for (const { disks, isAbandoned, isNewest, isSilent } of chosen) {
+      if (isNewest || !chosen.some((one) => one.isNewest)) requireExpected(expected, { node: disks.node, uid: uidOfDisks(disks) })
       // Without the newest disks, their copies are all that is left.
       if (isNewest && isSilent && !isAbandoned) throw silentError(disks)
       if (!disks.isOff && !isSilent) throw new DwcpError('ERR_CORE_DISKS', `${workload} runs on ${disks.node}: stop it first`, options)

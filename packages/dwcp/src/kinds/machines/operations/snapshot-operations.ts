@@ -1,5 +1,5 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { CopyFinding } from '../../../durable/copy-types.js'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
@@ -8,6 +8,7 @@ import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
 import { Count, Flag, ReadProgress, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
+import { requireExpected } from '../../../workload-uids.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { stepOn } from './snapshot-steps.js'
 import { findSnapshot, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from './snapshot-survey.js'
@@ -38,6 +39,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     ...DEPLOY,
     tenants: 'confined',
     args: v.object({ workload: Text, name: v.optional(SnapshotName), description: v.optional(v.pipe(v.string(), v.maxLength(256))) }),
+    expects: 'by itself',
     result: v.object({ ...Listed.entries, notes: Notes }),
     events: ReadProgress,
     handle: ({ description, name, workload }, context) =>
@@ -67,6 +69,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     tenants: 'confined',
     audited: ['workload', 'name', 'on'],
     args: Chosen,
+    expects: 'by itself',
     result: v.object({ node: Text, time: Text, isRunning: v.boolean(), notes: Notes }),
     events: ReadProgress,
     preview: (args, context) =>
@@ -111,6 +114,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       on: v.optional(Text),
       ports: v.optional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(64))), v.maxLength(32))),
     }),
+    expects: 'by itself',
     result: v.object({ node: Text, isRunning: v.boolean(), notes: Notes }),
     events: ReadProgress,
     async handle({ as, name, on, ports, workload }, context) {
@@ -118,7 +122,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       // The machine's node has its definition. A snapshot outlives that node.
       const node = await findMachine(workload, context).then(
         ({ node: home }) => (home === context.node.id || context.fleet.view.supports(home, 'snapshots') ? home : (snapshot?.node ?? home)),
-        (error: unknown) => snapshot?.node ?? Promise.reject(error),
+        (error: unknown) => (context.expected === undefined ? snapshot?.node : undefined) ?? Promise.reject(error),
       )
       const order = { step: 'clone', workload, as, name, ports, from: snapshot?.node ?? node } as const
       const { isRunning = false, notes } = await stepOn(node, order, context, context.emit)
@@ -256,6 +260,7 @@ async function findMachine(workload: WorkloadId, context: OperationContext): Pro
   const node = isHere ? context.node.id : await findOwner(workload, context, true)
   const { all } = await context.fleet.disks.survey(workload)
   const disks = all.find((one) => one.node === node && one.kind === MACHINE_KIND && (one.sizeBytes > 0 || one.isIncomplete))
+  if (disks !== undefined) requireExpected(context.expected, { node, uid: uidOfDisks(disks) })
   if (disks !== undefined) return disks
   throw new DwcpError('ERR_CORE_UNSUPPORTED', `snapshots are for virtual machines with disks, and ${workload} is none`, {
     details: { workload },

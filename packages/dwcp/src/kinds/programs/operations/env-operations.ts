@@ -78,6 +78,7 @@ export const ENV_OPERATIONS: Operations = {
     summary: 'Changes `settings` of a running class. Null deletes one, and `replace` deletes those that are not named.',
     ...ACCESS,
     args: v.object({ workload: Name, settings: Changes, replace: Flag }),
+    expects: 'by itself',
     result: Report,
     preview: ({ workload, settings, replace }, context) =>
       confined(workload, context, async () => {
@@ -174,7 +175,7 @@ async function tellClass(workload: WorkloadId, change: EnvChange, context: Opera
         RunningEnvSchema,
         await forwardOrHandle(
           GIVE_ENV,
-          { workload, ...change },
+          { ...(context.expected?.workload === workload && context.expected), workload, ...change },
           { ...context, origin, emit: () => undefined, send: async () => undefined },
         ),
       )
@@ -185,9 +186,10 @@ async function tellClass(workload: WorkloadId, change: EnvChange, context: Opera
   }
 }
 
-const meantBy = (name: string, { context }: OperationContext): Parameters<typeof forEachWorkload>[0] => ({
+const meantBy = (name: string, { context, expected }: OperationContext): Parameters<typeof forEachWorkload>[0] => ({
   name,
-  workloads: context.rules.workloadsOf(name) ?? [name],
+  // The name of a spec has no uid, so an order that expects one finds nothing.
+  workloads: (expected === undefined ? context.rules.workloadsOf(name) : undefined) ?? [name],
 })
 
 const tellAll = (name: string, change: EnvChange, context: OperationContext): Promise<readonly (Answer & RunningEnv)[]> =>

@@ -137,16 +137,37 @@ describe.each(Object.keys(securities))('a session over %s', (security) => {
     expect(() => a.request('never', new Uint8Array(1_048_577))).toThrow(RangeError)
   })
 
-  test('sends as many objects at once as the peer allows, and refuses one more at this end', async () => {
-    const { a, b } = await pair(security, { limits: { openObjects: 3 } })
-    const sending = [1, 2, 3].map((n) => a.send(Uint8Array.of(n)))
-    await expect(a.send(Uint8Array.of(4))).rejects.toMatchObject({ code: 'ERR_AMST_LIMIT', retryable: true })
-    for (const _each of sending) {
+  test('sends as many objects at once as the peer allows, and lets the others wait in their order, also through close()', async () => {
+    const { a, b } = await pair(security, { limits: { openObjects: 2 } })
+    const cancel = new AbortController()
+    const sending = [1, 2, 3, 4, 5].map((n) => a.send(Uint8Array.of(n), n === 3 ? { signal: cancel.signal } : {}))
+    const outcomes = Promise.allSettled(sending)
+    cancel.abort()
+    const closed = a.close()
+    for (const n of [1, 2, 4, 5]) {
       const transfer = await first(b)
-      await bytesOf(transfer)
+      expect([...(await bytesOf(transfer))]).toEqual([n])
       transfer.complete()
     }
-    expect((await Promise.all(sending)).map((receipt) => receipt.lengthBytes)).toEqual([1, 1, 1])
+    expect((await outcomes).map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true, true])
+    await closed
+  })
+
+  test('fails the objects that wait when the session ends', async () => {
+    const { a } = await pair(security, { limits: { openObjects: 1 } })
+    const sending = Promise.allSettled([1, 2, 3].map((n) => a.send(Uint8Array.of(n))))
+    a.destroy()
+    expect((await sending).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected'])
+  })
+
+  test('names the source when a stream has reused its buffer', async () => {
+    const { a, b } = await pair(security)
+    async function* reusing(): AsyncIterable<Uint8Array> {
+      const buffer = new Uint8Array(1 << 20)
+      for (let n = 0; n < 32; n++) yield buffer.fill(n)
+    }
+    b.receiveObject('', async ({ stream }) => void (await Array.fromAsync(stream, () => 0)))
+    await expect(a.send(reusing())).rejects.toThrow('reused a buffer')
   })
 
   test('ends on both sides after close(), without an error', async () => {

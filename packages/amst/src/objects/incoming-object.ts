@@ -284,7 +284,7 @@ export class IncomingObjectState {
     }
     const error = amstError(
       'ERR_AMST_CORRUPT',
-      `object ${this.id} arrived with ${came.lengthBytes} bytes that are not the ${endFrame.lengthBytes} that were sent`,
+      `object ${this.id} arrived with ${came.lengthBytes} bytes that are not the ${endFrame.lengthBytes} that were read: its source may have changed or reused a buffer before the receipt`,
     )
     this.reject(error)
     throw error

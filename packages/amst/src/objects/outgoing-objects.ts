@@ -1,4 +1,4 @@
-import { codeOf, messageOf, onAbort } from '@dwcp/base'
+import { codeOf, messageOf, onAbort, unlessAborted } from '@dwcp/base'
 import { type ObjectProgress, type ObjectReceipt, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { FRAME, type ReceivedFrame } from '../protocol/frame.js'
@@ -48,6 +48,9 @@ export class OutgoingObjects {
   readonly #environment: ObjectsEnvironment
   readonly #sender: ObjectSender
   readonly #objects = new Map<number, Outgoing>()
+  /** The calls of `send` that wait until the peer accepts a further object, in their order. */
+  readonly #waiting = new Set<PromiseWithResolvers<void>>()
+  #failure: Error | undefined
   #nextId = 1
   sent = 0
   /** Bytes that were sent again, of objects that have ended. */
@@ -59,7 +62,7 @@ export class OutgoingObjects {
   }
 
   get open(): number {
-    return this.#objects.size
+    return this.#objects.size + this.#waiting.size
   }
 
   get resentBytes(): number {
@@ -73,9 +76,18 @@ export class OutgoingObjects {
     const source = sourceOf(given)
     const chunkBytes = Math.min(limits.chunkBytes, allowance.chunkBytes)
     const body = this.#openFrame(source, chunkBytes, options)
-    if (this.#objects.size >= allowance.openObjects) {
-      const text = `${allowance.openObjects} objects are open, and the peer accepts no more: wait until one has ended`
-      throw amstError('ERR_AMST_LIMIT', text, { retryable: true })
+    if (this.#objects.size >= allowance.openObjects || this.#waiting.size > 0) {
+      const turn = Promise.withResolvers<void>()
+      this.#waiting.add(turn)
+      try {
+        await unlessAborted(options.signal, turn.promise)
+        options.signal?.throwIfAborted()
+        if (this.#failure !== undefined) throw this.#failure
+      } finally {
+        this.#waiting.delete(turn)
+        // By then this object is counted as open.
+        queueMicrotask(() => this.#passTurn())
+      }
     }
     const id = this.#nextId
     if (id > 0xffff_ffff)
@@ -125,6 +137,7 @@ export class OutgoingObjects {
   }
 
   failAll(reason: Error): void {
+    this.#failure = reason
     for (const object of [...this.#objects.values()]) this.#fail(object, reason)
   }
 
@@ -144,6 +157,11 @@ export class OutgoingObjects {
     if (!this.#objects.delete(object.id)) return
     this.#resentBytes += object.window.resentBytes
     this.#sender.remove(object)
+    this.#passTurn()
+  }
+
+  #passTurn(): void {
+    if (this.#objects.size < this.#environment.allowance.openObjects) this.#waiting.values().next().value?.resolve()
   }
 
   #openFrame(source: BlockSource | StreamSource, chunkBytes: number, options: SendOptions): Uint8Array {

@@ -12,7 +12,8 @@ export interface Session extends AsyncDisposable {
   readonly peer: Principal
   readonly remote: Address
   /**
-   * Sends an object. Resolves once the receiving application has completed it; do not change the bytes before.
+   * Sends an object. Resolves once the receiving application has completed it; do not change the bytes before, so a stream must not
+   * reuse its buffer. While `openObjects` are under way, it waits for its turn.
    * @throws `ERR_AMST_REJECTED`, `ERR_AMST_PEER_LOST`, `ERR_AMST_LIMIT`, `ERR_AMST_SOURCE_LENGTH`, what the source threw, or
    * `signal.reason`.
    */

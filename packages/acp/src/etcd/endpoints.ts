@@ -8,7 +8,7 @@ import { refusal, unanswered } from './refusal.js'
 
 /** How to reach an etcd cluster, and as which user. */
 export interface EtcdOptions {
-  /** The URLs of the members, such as `https://etcd-1.example.org:2379`. If one does not answer, the next is asked. */
+  /** The URLs of the members, such as `https://etcd-1.example.org:2379`, with a path if a proxy needs one. If one does not answer, the next is asked. */
   readonly endpoints: readonly string[]
   /** A prefix for all keys, including those of locks and elections, so that several applications can share an etcd. @defaultValue none */
   readonly prefix?: string
@@ -125,7 +125,13 @@ export class Endpoints {
     try {
       const authorization = path === AUTHENTICATE ? undefined : await this.#authorization(url, signal)
       const headers = { 'grpc-metadata-hasleader': `${isAlive !== undefined}`, ...(authorization && { authorization }) }
-      const response = await this.#post(new URL(path, url), JSON.stringify(request), { headers, signal }, sent, isAlive)
+      const response = await this.#post(
+        new URL(url.pathname.replace(/\/$/, '') + path, url),
+        JSON.stringify(request),
+        { headers, signal },
+        sent,
+        isAlive,
+      )
       for await (const line of linesOf(response)) {
         const message = parseMessage(line)
         const said =

@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openKv } from '../../src/open-kv.js'
 import { isInstalled, startEtcd } from './etcd-server.js'
 
@@ -83,6 +86,20 @@ describe.skipIf(!isInstalled)('an etcd that lets in whom it knows', () => {
       code: 'ERR_KV_DENIED',
     })
     await expect(openKv({ etcd: { endpoints, prefix: 'team/' } })).rejects.toMatchObject({ code: 'ERR_KV_DENIED' })
+  })
+
+  test('is reached below the path of a proxy', async () => {
+    await using etcd = await startEtcd(1)
+    const proxy = createServer((asked, response) => {
+      const path = /^\/etcd(\/.*)/.exec(asked.url ?? '')?.[1]
+      if (path === undefined) response.writeHead(404).end()
+      else asked.pipe(request(etcd.endpoints[0] + path, { method: 'POST' }, (answer) => answer.pipe(response)).on('error', () => undefined))
+    }).listen(0, '127.0.0.1')
+    onTestFinished(() => proxy.close().closeAllConnections())
+    await once(proxy, 'listening')
+    await using kv = await openKv({ etcd: { endpoints: [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/etcd/`] } })
+    await kv.put('a', '')
+    expect(await kv.get('a')).toMatchObject({ key: 'a' })
   })
 
   test('a watch gets a new token where the one that there is has run out', async () => {

@@ -18,3 +18,6 @@ export function gatewayError(code: GatewayErrorCode, message: string, cause?: un
   const retryable = code === 'ERR_GATEWAY_BUSY' || code === 'ERR_GATEWAY_RATE'
   return new DwcpError(code, message, { retryable, ...(cause !== undefined && { cause }) })
 }
+
+export const tokenExpired = (message: string): DwcpError<GatewayErrorCode> =>
+  new DwcpError('ERR_GATEWAY_TOKEN', message, { details: { reason: 'expired' } })

@@ -51,7 +51,7 @@ export const PEER_CALLS = rowsOf({
   trusted: `checkpoint image restore abandon-copy run rest delete-disks snapshot-step upgrade-image env secret-key logs verify-copies drain
     undrain reconfigure doubt-copies recover migrate revive upgrade end revert stop start order.pause order.resume order.reboot
     order.power-button order.grow-disk order.change-machine order.console.read order.console.type order.exec order.exec.read
-    order.exec.write order.exec.signal order.exec.resize order.exec.close`,
+    order.exec.write order.exec.signal order.exec.resize order.exec.close upload find-upload`,
 })
 
 /**

@@ -12,8 +12,8 @@ export interface UploadPiece {
   readonly zeroBytes?: number
 }
 
-/** Its base64 fits into one line of the control socket. */
-export const PIECE_BYTES: number = 1 << 20
+/** Its base64 fits into a body of 1 MiB, which is the most that nginx passes on by default. */
+export const PIECE_BYTES: number = 512 << 10
 /** The longest run of zeros that one call stands for. A node hashes it at once. */
 export const MAX_ZERO_BYTES: number = 16 << 20
 

@@ -1,125 +1,82 @@
-// The routes of the HTTP API. This file is also bundled for pages, so it uses only what browsers have.
-import { type Api, type Exchange, errorOf } from './api.js'
-
-/** The options of a call to a workload. */
-export interface ApiWorkloadOptions {
-  readonly signal?: AbortSignal | undefined
-  /** A call that is repeated with this key is carried out once, at whichever node. */
-  readonly idempotencyKey?: string | undefined
-  /** The name of one of a program's many objects. */
-  readonly object?: string | undefined
-}
-
-/** The calls to workloads over HTTP. They need the role `caller`. */
-export interface WorkloadCalls {
-  /** Sends bytes to a workload, and gives its answer. */
-  request(workload: string, payload: Uint8Array, options?: Omit<ApiWorkloadOptions, 'object'>): Promise<Uint8Array>
-  /** Calls a method of a class. Arguments and result are JSON. */
-  invoke(workload: string, method: string, args?: readonly unknown[], options?: ApiWorkloadOptions): Promise<unknown>
-  /** Reads a feed of a class, by default from its oldest event. If the connection breaks, it throws: go on after the last `position`. */
-  follow(
-    workload: string,
-    feed: string,
-    options?: Omit<ApiWorkloadOptions, 'idempotencyKey'> & { readonly from?: number | 'oldest' | 'next' },
-  ): AsyncIterable<{ readonly position: number; readonly event: unknown }>
-}
+// The operations of the HTTP API. This file is also bundled for pages, so it uses only what browsers have.
+import { fromBase64, PIECE_BYTES, sendImage } from '@dwcp/base'
+import { isDwcpError } from '@dwcp/interface'
+import type { Api, Exchange } from './api.js'
+import { answersTo, eventsOf } from './api-answers.js'
+import { READS, WITH_EVENTS } from './operations.js'
+import { type Json, type Resumption, resumptionOf } from './resumptions.js'
+import { digestOf, imageOf } from './upload.js'
 
 /** The options of {@link callOperation}. */
 export interface OperationRequest {
   readonly signal?: AbortSignal | undefined
   readonly onEvent?: ((event: Readonly<Record<string, unknown>>) => unknown) | undefined
   readonly onWarning?: ((warning: string) => void) | undefined
-  readonly isRead?: boolean
 }
 
-const JSON_BODY = { 'content-type': 'application/json' }
+/** The beats of a stream keep a long operation from timing out. */
+const HEADERS = { 'content-type': 'application/json', accept: 'text/event-stream' }
+/** A piece that comes twice is stored once. */
+const UPLOADS = ['image.upload', 'program.put']
+const WITH_MODULE = ['run', 'run-durable', 'upgrade']
 
-/** Calls the operation at a path below `/v1/`, with arguments in JSON. Gives the parsed result. */
-export function callOperation(
+/**
+ * Calls the operation at a path below `/v1/`, with arguments in JSON, and gives the parsed result. A read is repeated or resumed, and a
+ * large module is uploaded in pieces.
+ */
+export async function callOperation(api: Api, path: string, body: string, options: OperationRequest): Promise<Json> {
+  const name = path.replace(/^strict\//, '')
+  const isRead = READS.includes(name) || UPLOADS.includes(name)
+  const strictly = (args: object): { path: string; body: string } => ({ path: `strict/${name}`, body: JSON.stringify(args) })
+  if (WITH_MODULE.includes(name) && body.length > PIECE_BYTES) {
+    const { module, ...args } = JSON.parse(body)
+    const upload = typeof module === 'string' ? await uploadModule(api, module, options.signal) : undefined
+    if (upload !== undefined) return stream(api, () => strictly({ ...args, upload }), options)
+  }
+  const { added, take } = resumptionOf(name, body) ?? {}
+  const common = { isRead, isStream: WITH_EVENTS.includes(name) }
+  if (added === undefined) return stream(api, () => ({ path, body, ...common }), options, take)
+  let hasBegun = false
+  const next = (): ReturnType<typeof strictly> => ({ ...strictly({ ...JSON.parse(body), ...added() }), ...common })
+  try {
+    return await stream(api, next, options, (event) => ((hasBegun = true), take?.(event) ?? []))
+  } catch (error) {
+    if (hasBegun || !isDwcpError(error, 'ERR_CORE_OPERATION')) throw error
+    // A node of 3.4.0 cannot resume it. Any other repeats its refusal.
+    return stream(api, () => ({ path, body }), options)
+  }
+}
+
+async function stream(
   api: Api,
-  path: string,
-  body: string,
-  { signal, onEvent, onWarning, isRead = false }: OperationRequest,
-): Promise<ReturnType<typeof JSON.parse>> {
-  // The beats of a stream keep a long operation from timing out.
-  const request = { path, body, headers: { ...JSON_BODY, accept: 'text/event-stream' }, signal, isRead }
-  return ask(api, request, async (exchange) => {
-    for (const warning of JSON.parse(exchange.response.headers.get('dwcp-warnings') ?? '[]')) onWarning?.(warning)
-    for await (const { event, data } of eventsOf(exchange)) {
-      if (event === 'result') return JSON.parse(data)
-      await onEvent?.(JSON.parse(data))
-    }
+  next: Parameters<typeof answersTo>[1],
+  { signal, onEvent, onWarning }: OperationRequest,
+  take: Resumption['take'] = (event) => [event],
+): Promise<Json> {
+  async function* read(exchange: Exchange): AsyncIterable<{ kind: string | undefined; value: Json }> {
+    for (const value of JSON.parse(exchange.response.headers.get('dwcp-warnings') ?? '[]')) yield { kind: 'warning', value }
+    for await (const { event, data } of eventsOf(exchange)) if (data !== undefined) yield { kind: event, value: JSON.parse(data) }
     throw new Error('the connection has ended before the result')
-  })
-}
-
-/** Makes the calls to workloads. */
-export function workloadCalls(api: Api): WorkloadCalls {
-  const toWorkload = (workload: string, rest: string): string => `workloads/${encodeURIComponent(workload)}/${rest}`
-  const keyOf = ({ idempotencyKey }: ApiWorkloadOptions): Record<string, string> =>
-    idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }
-  return {
-    request(workload, payload, given = {}) {
-      const request = {
-        path: toWorkload(workload, 'requests'),
-        body: Uint8Array.from(payload),
-        headers: keyOf(given),
-        signal: given.signal,
-      }
-      return ask(api, request, async ({ response, inTime }) => new Uint8Array(await inTime(response.arrayBuffer())))
-    },
-    invoke(workload, method, args = [], given = {}) {
-      const query = given.object === undefined ? '' : `?object=${encodeURIComponent(given.object)}`
-      const path = toWorkload(workload, `calls/${encodeURIComponent(method)}${query}`)
-      const request = { path, body: JSON.stringify(args), headers: { ...JSON_BODY, ...keyOf(given) }, signal: given.signal }
-      return ask(api, request, ({ response, inTime }) => inTime(response.json()))
-    },
-    async *follow(workload, feed, { object = '', from = 'oldest', signal } = {}) {
-      const path = toWorkload(workload, `feeds/${encodeURIComponent(feed)}?from=${from}&object=${encodeURIComponent(object)}`)
-      const exchange = await api({ path, signal, isRead: true })
-      try {
-        for await (const { id, data } of eventsOf(exchange)) yield { position: Number(id), event: JSON.parse(data) }
-        throw new Error('it has ended the feed')
-      } catch (cause) {
-        throw exchange.failure(cause)
-      } finally {
-        exchange.end()
-      }
-    },
+  }
+  for await (const { kind, value } of answersTo(api, () => ({ ...next(), headers: HEADERS, signal }), read)) {
+    if (kind === 'result') return value
+    if (kind === 'warning') onWarning?.(value)
+    else for (const event of take(value)) await onEvent?.(event)
   }
 }
 
-async function ask<T>(api: Api, request: Parameters<Api>[0], read: (exchange: Exchange) => Promise<T>): Promise<T> {
-  const exchange = await api(request)
+/** Gives the digest, or undefined if the module must be sent with the call: to a node of 3.4.0, or for the node to say what is wrong. */
+async function uploadModule(api: Api, base64: string, signal: AbortSignal | undefined): Promise<string | undefined> {
+  if (!/^[A-Za-z\d+/]+={0,2}$/.test(base64) || base64.length % 4 !== 0) return undefined
+  const image = imageOf(fromBase64(base64))
+  const digest = await digestOf(image, signal)
+  const send = async (piece: object): Promise<number> =>
+    (await callOperation(api, 'strict/image.upload', JSON.stringify({ ...piece, isModule: true }), { signal })).receivedBytes
   try {
-    return await read(exchange)
-  } catch (cause) {
-    throw exchange.failure(cause)
-  } finally {
-    exchange.end()
-  }
-}
-
-/** Reads events as the gateway writes them, each with one line of data, and throws one that is an error. */
-async function* eventsOf({
-  response,
-  inTime,
-}: Exchange): AsyncIterable<{ event: string | undefined; id: string | undefined; data: string }> {
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
-  if (reader === undefined) return
-  let rest = ''
-  try {
-    for (let part = await inTime(reader.read()); !part.done; part = await inTime(reader.read())) {
-      const events = (rest + part.value).split('\n\n')
-      rest = events.pop() ?? ''
-      for (const text of events) {
-        const [, event, id, data] = /^(?:event: (\w+)\n)?(?:id: (\d+)\n)?data: (.*)$/s.exec(text) ?? []
-        if (data === undefined) continue
-        if (event === 'error') throw errorOf(data)
-        yield { event, id, data }
-      }
-    }
-  } finally {
-    await reader.cancel().catch(() => undefined)
+    await sendImage(image, { digest, isDisk: false }, send)
+    return digest
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_CORE_OPERATION') && !isDwcpError(error, 'ERR_CORE_DENIED')) throw error
+    return undefined
   }
 }

@@ -25,20 +25,36 @@ export interface CallOptions<Event> extends Cancellable {
   readonly onEvent?: ((event: Event) => unknown) | undefined
 }
 
+/** An object with at least one of these keys. */
+export type OneOf<Key extends string> = Key extends unknown ? { readonly [One in Key]: unknown } : never
+
+/** The arguments of which an operation needs one, though each is optional. */
+export type NeededBy<Name> = Name extends 'kv.delete'
+  ? OneOf<'key' | 'prefix'>
+  : Name extends 'run' | 'run-durable' | 'upgrade'
+    ? OneOf<'program' | 'module' | 'upload'>
+    : unknown
+
 /** Calls any operation by its name. An application adds the types of its own operations to the interface `Operations`. */
 export interface Call {
   /** Says what the operation would destroy. */
   <Name extends PreviewedOperation>(
     name: Name,
-    args: Omit<ArgsOf<Name>, 'dryRun'> & { readonly dryRun: true },
+    args: Omit<ArgsOf<Name>, 'dryRun'> & NeededBy<Name> & { readonly dryRun: true },
     options?: Cancellable,
   ): Promise<DryRun>
   <Name extends OperationName>(
     name: Name,
-    ...rest: Record<string, never> extends ArgsOf<Name>
+    ...rest: Record<string, never> extends ArgsOf<Name> & NeededBy<Name>
       ? [args?: ArgsOf<Name>, options?: CallOptions<EventOf<Name>>]
-      : [args: ArgsOf<Name>, options?: CallOptions<EventOf<Name>>]
+      : [args: ArgsOf<Name> & NeededBy<Name>, options?: CallOptions<EventOf<Name>>]
   ): Promise<ResultOf<Name>>
+  /** Says what the operation would destroy, or carries it out. */
+  <Name extends PreviewedOperation>(
+    name: Name,
+    args: Omit<ArgsOf<Name>, 'dryRun'> & NeededBy<Name> & { readonly dryRun: boolean | undefined },
+    options?: CallOptions<EventOf<Name>>,
+  ): Promise<DryRun | ResultOf<Name>>
 }
 
 /** Has a node carry out an operation whose arguments are in `json`. The node must refuse those that it does not know. */

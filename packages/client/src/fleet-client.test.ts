@@ -21,7 +21,11 @@ async function mistakes(fleet: FleetClient, error: unknown): Promise<unknown> {
   // @ts-expect-error a misspelt option within another
   await fleet.machines.create({ name: 'db', durable: { replica: 1 } })
   // @ts-expect-error a misspelt demand
-  await fleet.programs.create({ name: 'db', demand: { cpuMili: 1 } })
+  await fleet.programs.create({ name: 'db', program: 'kv', demand: { cpuMili: 1 } })
+  // @ts-expect-error no program
+  await fleet.programs.create({ name: 'db' })
+  // @ts-expect-error neither a key nor a prefix
+  await fleet.call('kv.delete', {})
   // @ts-expect-error a misspelt kind of spec
   await fleet.call('spec.wait', { specs: [{ kind: 'worklod', name: 'db' }] })
   // @ts-expect-error a misspelt listener
@@ -51,6 +55,7 @@ async function mistakes(fleet: FleetClient, error: unknown): Promise<unknown> {
 async function uses(fleet: FleetClient, signal: AbortSignal | undefined): Promise<void> {
   expectTypeOf(await fleet.call('end', { workload: 'db', dryRun: true })).toEqualTypeOf<DryRun>()
   expectTypeOf(await fleet.call('end', { workload: 'db' })).toEqualTypeOf<null>()
+  expectTypeOf(await fleet.call('end', { workload: 'db', dryRun: signal === undefined })).toEqualTypeOf<DryRun | null>()
   expectTypeOf(await fleet.machines.get('db').status({ signal })).toEqualTypeOf<WorkloadStatusName>()
   expectTypeOf((await fleet.call('kv.range', { key: 'k' })).entries[0]?.value).toEqualTypeOf<string | undefined>()
   await fleet.call('spec.apply', { specs: [{ kind: 'node', name: 'a', drain: true }] })

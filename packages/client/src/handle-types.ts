@@ -1,5 +1,5 @@
 // A handle is a name and nothing else, so it stays right through moves and failovers. Each method is one operation, and takes its options.
-import type { ArgsOf, Cancellable, EventOf, OperationName, ResultOf } from './call.js'
+import type { ArgsOf, Cancellable, EventOf, OneOf, OperationName, ResultOf } from './call.js'
 import type { FleetMember, WorkloadStatusName } from './described.js'
 import type { WorkloadInfo } from './fleet-state.js'
 import type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
@@ -37,7 +37,7 @@ export interface Workload {
 /** A WebAssembly program, or a class. */
 export interface Program extends Workload {
   /** Replaces the module of a durable program, and keeps its state. */
-  upgrade(module: Uint8Array, options?: OptionsOf<'upgrade', 'module' | 'program' | 'digest'>): Promise<ResultOf<'upgrade'>>
+  upgrade(module: Uint8Array, options?: OptionsOf<'upgrade', 'module' | 'program' | 'upload' | 'digest'>): Promise<ResultOf<'upgrade'>>
   /** Returns to the module and the state from before the last upgrade. All that was written since is lost. */
   revert(options?: OptionsOf<'revert'>): Promise<ResultOf<'revert'>>
   /** Restarts it from its saved state after it has failed. */
@@ -103,8 +103,9 @@ export type MachineOptions = OptionsOf<'run-machine', 'machine' | 'id' | 'digest
 }
 
 /** What a new program is made of: a `module`, or the name of a bundled `program`. */
-export type ProgramOptions = OptionsOf<'run', 'id' | 'module'> & {
-  readonly name: string
-  readonly module?: Uint8Array | undefined
-  readonly durable?: ArgsOf<'run-machine'>['durable']
-}
+export type ProgramOptions = OptionsOf<'run', 'id' | 'module' | 'upload'> &
+  OneOf<'module' | 'program'> & {
+    readonly name: string
+    readonly module?: Uint8Array | undefined
+    readonly durable?: ArgsOf<'run-machine'>['durable']
+  }

@@ -1,6 +1,5 @@
 export type { ApiAccess } from './api.js'
-export type { ApiWorkloadOptions, WorkloadCalls } from './api-calls.js'
-export type { ArgsOf, Call, CallOptions, Cancellable, EventOf, OperationName, ResultOf } from './call.js'
+export type { ArgsOf, Call, CallOptions, Cancellable, EventOf, NeededBy, OneOf, OperationName, ResultOf } from './call.js'
 export { type ConnectOptions, connect, type HttpFleetClient } from './connect.js'
 export type {
   Address,
@@ -41,3 +40,4 @@ export type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
 export type { Created, FleetNode, Machine, MachineOptions, OptionsOf, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
 export type { Operations, PreviewedOperation } from './operations.js'
 export type { ImageSource, UploadOptions } from './upload.js'
+export type { ApiWorkloadOptions, AsJson, Invocation, Invoked, MethodOf, WorkloadCalls } from './workload-calls.js'

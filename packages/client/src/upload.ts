@@ -22,7 +22,7 @@ export async function upload(call: Call, source: ImageSource, options: UploadOpt
   return digest
 }
 
-function imageOf(source: ImageSource): WorkloadImage {
+export function imageOf(source: ImageSource): WorkloadImage {
   if (typeof source !== 'object' || source === null || !(ArrayBuffer.isView(source) || 'stream' in source))
     throw refusal('an image must be a Uint8Array, a Blob, or have "lengthBytes" and "stream"')
   if ('lengthBytes' in source) return source
@@ -39,7 +39,7 @@ function imageOf(source: ImageSource): WorkloadImage {
 }
 
 /** A browser can hash only what is in memory as a whole. */
-async function digestOf(image: WorkloadImage, signal: AbortSignal | undefined): Promise<string> {
+export async function digestOf(image: WorkloadImage, signal: AbortSignal | undefined): Promise<string> {
   const hash = globalThis.process?.getBuiltinModule?.('node:crypto').createHash('sha256')
   const pieces: Uint8Array[] = []
   for await (const piece of image.stream()) {

@@ -3,9 +3,9 @@ export {
   type ApiCallOptions,
   type ApiClient,
   type ApiClientOptions,
+  type ApiOperations,
   createApiClient,
 } from './client/api-client.js'
-export type { ApiOperations } from './client/api-operations.js'
 export { type Connected, connect, disconnect, type SocketFeed, type SocketMember } from './client/connect.js'
 export type { ConnectOptions, SocketEntry, SocketFeedOptions, SocketState } from './client/connection.js'
 export { callNameOf } from './client/strict-calls.js'

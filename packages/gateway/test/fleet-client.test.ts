@@ -251,9 +251,10 @@ test('when a gateway closes, its orders have an unknown outcome, and the events 
   const order = fails(wait(fleet), 'ERR_CLIENT_OUTCOME_UNKNOWN')
   await expect.poll(() => counts.begun, WAIT).toBe(1)
   await Promise.all([first.close(), order])
-  await expect
-    .poll(() => events.map(({ kind }) => kind).filter((kind) => /^(state|gap)$/.test(kind)), WAIT)
-    .toEqual(['state', 'gap', 'state'])
+  const later = await fleet.programs.create({ name: 'later', module })
+  await expect.poll(() => events, WAIT).toContainEqual(expect.objectContaining({ kind: 'workload-added', workload: 'later' }))
+  expect(events.map(({ kind }) => kind).filter((kind) => /^(state|gap)$/.test(kind))).toEqual(['state'])
+  await later.end()
   expect(counts.begun).toBe(1)
 })
 
@@ -266,10 +267,10 @@ test('a wait that begins as the shared call breaks goes on to the next URL', asy
     return fetch(url, init)
   }
   const fleet = connect({ urls: [first.url, api.url], token, fetch: late })
-  const events = await eventsOf(fleet)
+  await eventsOf(fleet)
   const waiting = fleet.workloads.get('never').waitFor('ended')
   await first.close()
-  await expect.poll(() => events.map(({ kind }) => kind), WAIT).toContain('gap')
+  await expect.poll(() => watches, WAIT).toBeGreaterThan(2)
   broken.abort()
   expect(await waiting).toBe('ended')
   await fails(fleet.invoke('w', 'm', [], { idempotencyKey: 'заказ' }), 'ERR_CORE_OPERATION', 'Latin-1')

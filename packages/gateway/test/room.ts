@@ -13,6 +13,10 @@ export default class Room {
   say(...lines: string[]): void {
     for (const line of lines) this.said.push(line)
   }
+  log(line: string, times: number): void {
+    // oxlint-disable-next-line no-console
+    for (let at = 0; at < times; at++) console.log(line)
+  }
   tick(times: number): void {
     for (let at = 0; at < times; at++) this.short.push(at)
   }

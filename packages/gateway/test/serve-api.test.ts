@@ -197,7 +197,7 @@ test('bytes reach a workload, and a feed is streamed', async () => {
   const closing = await serveApi(a)
   const entries = as('caller', closing).follow('shop/room', 'said')[Symbol.asyncIterator]()
   expect((await entries.next()).value).toEqual({ position: 0, event: 'hello' })
-  await Promise.all([closing.close(), fails(entries.next(), 'ERR_GATEWAY_UNREACHABLE', 'has ended the feed')])
+  await Promise.all([closing.close(), fails(entries.next(), 'ERR_GATEWAY_UNREACHABLE', 'ECONNREFUSED')])
 })
 
 test('a token is kept as a digest, expires, and is revoked on all nodes with its streams', async () => {

@@ -71,10 +71,30 @@ export async function takeImages(parts: Parts, specs: readonly Spec<string>[], s
   for (const spec of specs) {
     const image = spec.kind === 'workload' ? imageIn(spec) : undefined
     if (image === undefined) continue
-    if (await parts.node.images.keep(fileOf(image))) await noteImages(parts, signal)
-    else if (answeringHoldersOf(parts, image).every((holder) => holder === parts.node.id))
-      throw new DwcpError('ERR_CORE_NO_IMAGE', `${spec.name}: no member that answers has the image ${image}: upload it first`)
+    if (!(await parts.node.images.keep(fileOf(image)))) {
+      if (answeringHoldersOf(parts, image).some((holder) => holder !== parts.node.id)) continue
+      if (!(await fetchUpload(parts, image, signal)))
+        throw new DwcpError('ERR_CORE_NO_IMAGE', `${spec.name}: no member that answers has the image ${image}: upload it first`)
+    }
+    await noteImages(parts, signal)
   }
+}
+
+/** Behind a load balancer, the upload may have gone to another member. @returns whether one had it */
+async function fetchUpload({ node }: Parts, image: string, signal: AbortSignal): Promise<boolean> {
+  const { incoming, learners } = node.group.status().members
+  const others = node.fleet
+    .nodes()
+    .filter(({ id, isSelf, state }) => !isSelf && state === 'alive' && [...incoming, ...learners].includes(id))
+  for (const { id } of others) {
+    const isFetched = await node.images.fetch(fileOf(image), id, signal).then(
+      () => true,
+      () => false,
+    )
+    signal.throwIfAborted()
+    if (isFetched) return true
+  }
+  return false
 }
 
 /**

@@ -105,6 +105,8 @@ const FEATURES = [
   'prepared-drains',
   // It publishes the uids of its workloads, and checks `uid` and `expectedNode` of an order.
   'uids',
+  // It takes the pieces of an upload from other members, and sends them a whole one.
+  'shared-uploads',
 ] as const
 
 /** Something that a node understands from some version on. */

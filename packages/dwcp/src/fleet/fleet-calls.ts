@@ -47,6 +47,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['logs', 6_000],
   ['figures', 3_000],
   ['copies', 3_000],
+  ['find-upload', 3_000],
+  ['upload', 30_000],
   ['snapshots', 10_000],
   ['snapshot-progress', 3_000],
   ['order.console.read', 15_000],
@@ -61,7 +63,7 @@ const GONE_SILENCE_MS = 3_000
 const WORKING_POLL_MS = 1_000
 const MESSAGE_LIFE_MS = 3_000
 /** Requests that may be larger than a message. */
-const WITH_MODULE: readonly string[] = ['run', 'upgrade']
+const WITH_MODULE: readonly string[] = ['run', 'upgrade', 'upload']
 const TURNED_AWAY = ['ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_CORE_OPERATION']
 const MAX_WORKING = 1024
 /** What a request may have besides its module. */

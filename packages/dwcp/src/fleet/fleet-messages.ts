@@ -139,6 +139,7 @@ export type FleetRequest =
   | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
   /** Asks a member to send an image that it keeps for a spec. */
   | { readonly kind: 'image'; readonly digest: string; readonly workload?: never }
+  | { readonly kind: 'upload' | 'find-upload'; readonly digest: string; readonly isModule?: boolean; readonly workload?: never }
   | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }

@@ -89,6 +89,11 @@ export class HeldImages implements AsyncDisposable {
     }
   }
 
+  /** How many bytes of an upload have arrived. */
+  receivedBytesOf(digest: string): number {
+    return this.#uploads.get(digest)?.receivedBytes ?? 0
+  }
+
   /** Whether all of an upload has arrived. */
   has(digest: string): boolean {
     const upload = this.#uploads.get(digest)

@@ -31,6 +31,14 @@ interface Page {
   readonly hasGap: boolean
 }
 
+/** How far the log of each workload was read on each node. */
+type Positions = readonly (readonly [NodeId, WorkloadId, number])[]
+
+interface Batch {
+  readonly lines: readonly LogLine[]
+  readonly positions: Positions
+}
+
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export const MAX_LINES = 10_000
 export const LineSchema: v.GenericSchema<LogLine> = v.object({
@@ -76,12 +84,13 @@ export async function readPage({ book }: Pick<LogParts, 'book'>, request: LogReq
   return { ...piece, lines: piece.lines.flatMap(parseLine).filter(isWanted) }
 }
 
-/** Yields the lines so far in one list, and with `follow` each later batch. @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
-export async function* readLogs(parts: LogParts, workload: WorkloadId, options: LogOptions): AsyncGenerator<readonly LogLine[]> {
+/** Yields the lines so far in one batch, unless it goes on `after` an earlier reading, and with `follow` each later one. @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
+export async function* readLogs(parts: LogParts, workload: WorkloadId, options: LogOptions, after?: Positions): AsyncGenerator<Batch> {
   using ending = new LinkedAbort(options.signal, parts.closing)
   const reading = new Reading(parts, workload, { ...options, signal: ending.signal })
   try {
-    yield await reading.soFar()
+    if (after === undefined) yield reading.batchOf(await reading.soFar())
+    else reading.resume(after)
     if (options.follow) yield* reading.follow()
   } finally {
     ending.abort()
@@ -92,7 +101,6 @@ class Reading {
   readonly #parts: LogParts
   readonly #workload: WorkloadId
   readonly #options: LogOptions & { readonly signal: AbortSignal }
-  /** How far the log of each workload was read on each node. */
   readonly #positions = new Map<NodeId, Map<WorkloadId, number>>()
   /** Whether the name is that of a spec. */
   readonly #isSpec: boolean
@@ -103,6 +111,18 @@ class Reading {
     this.#workload = workload
     this.#options = options
     this.#isSpec = parts.workloadsOf(workload) !== undefined
+  }
+
+  /** The caller may have made the positions up, so they add no log to those that the name stands for. */
+  resume(after: Positions): void {
+    const workloads = new Set(this.#workloads())
+    for (const [node, workload, position] of after) if (workloads.has(workload)) this.#advance(node, workload, position)
+  }
+
+  /** `lines` must be all that were read and not yet given. */
+  batchOf(lines: readonly LogLine[]): Batch {
+    const positions = [...this.#positions].flatMap(([node, logs]) => [...logs].map((log) => [node, ...log] as const))
+    return { lines, positions }
   }
 
   async soFar(): Promise<readonly LogLine[]> {
@@ -133,7 +153,7 @@ class Reading {
     return lines
   }
 
-  async *follow(): AsyncGenerator<readonly LogLine[]> {
+  async *follow(): AsyncGenerator<Batch> {
     const { clock } = this.#parts
     const { signal } = this.#options
     const followed = new Set<NodeId>()
@@ -162,7 +182,7 @@ class Reading {
       await changed.until(() => fresh.length > 0, clock, RETRY_MS, signal)
       if (fresh.length > 0) await sleepUntilAborted(clock, REORDER_MS, signal)
       signal.throwIfAborted()
-      if (fresh.length > 0) yield byTime(fresh.splice(0))
+      if (fresh.length > 0) yield this.batchOf(byTime(fresh.splice(0)))
     }
   }
 
@@ -181,7 +201,7 @@ class Reading {
     try {
       const page =
         node === self ? await readPage(this.#parts, request, signal) : v.parse(PageSchema, await calls.call(node, request, signal))
-      this.#positions.set(node, (this.#positions.get(node) ?? new Map()).set(workload, page.next))
+      this.#advance(node, workload, page.next)
       this.#missing.delete(node)
       if (page.hasGap) onWarning?.(`lines of ${node} are missing, since they came faster than they were read`)
       return { ...page, lines: page.lines.map((line) => ({ ...line, node })) }
@@ -189,6 +209,10 @@ class Reading {
       if (!signal.aborted) this.#miss(node, isDwcpError(error, 'ERR_CORE_NO_ANSWER') ? 'it does not answer' : messageOf(error))
       return undefined
     }
+  }
+
+  #advance(node: NodeId, workload: WorkloadId, position: number): void {
+    this.#positions.set(node, (this.#positions.get(node) ?? new Map()).set(workload, position))
   }
 
   #miss(node: NodeId, why: string): void {

@@ -41,12 +41,16 @@ import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 const MAX_UPLOADS = 8
+/** Modules are small, and an application may start many at once. */
+const MAX_MODULES = 256
 
 export interface ProgramParts {
   readonly env: ClassEnv
   readonly secrets: Secrets
   readonly logs: LogParts
   readonly uploads: HeldImages
+  /** The modules that were uploaded in pieces. */
+  readonly modules: HeldImages
   readonly images: KeptImages
   readonly execs: ExecSessions
 }
@@ -104,13 +108,15 @@ export function prepareProgramParts(
       changes.follow((change) => change.kind === 'workload' && follow(table.find(change.workload)))
       for (const workload of table.names()) follow(table.find(workload))
       const uploads = own(new HeldImages(join(dataDirectory, 'uploads'), clock, MAX_UPLOADS))
+      const modules = own(new HeldImages(join(dataDirectory, 'uploaded-modules'), clock, MAX_MODULES))
       const directory = join(dataDirectory, 'kept-images')
-      const images = own(new KeptImages({ directory, uploads, transport: network.transport, calls, kinds, clock }))
+      const images = own(new KeptImages({ directory, uploads, modules, transport: network.transport, calls, kinds, clock }))
       const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined
       return {
         env: opened,
         secrets,
         uploads,
+        modules,
         images,
         execs: own(new ExecSessions(self, clock)),
         logs: { self, book, calls, view, isKnown, workloadsOf: rules.workloadsOf, closing, clock },
@@ -163,7 +169,7 @@ export function envAndLogs(operations: NodeOperations, { env, logs, secrets: sto
       checkSignal(options.signal)
       refuseUnknown('logs', options, ['follow object level sinceMs limit onWarning signal'])
       const onWarning = guarded(silentLogger, 'onWarning', options.onWarning)
-      for await (const lines of readLogs(logs, workload, { ...options, onWarning })) yield* lines
+      for await (const { lines } of readLogs(logs, workload, { ...options, onWarning })) yield* lines
     },
   }
 }

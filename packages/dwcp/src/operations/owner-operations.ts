@@ -20,6 +20,7 @@ const Upgrade = v.object({
   ...Subject,
   program: v.optional(Text),
   module: v.optional(Base64),
+  upload: v.optional(Text),
   digest: v.optional(Text),
   dryRun: Flag,
   isDeclared: Flag,

@@ -121,7 +121,7 @@ export const PEER_OPERATIONS: Operations = {
   }),
 
   image: operation({
-    summary: 'Sends the caller a container image that this node keeps for a spec.',
+    summary: 'Sends the caller an image that this node keeps for a spec, or a whole upload.',
     right: 'deploy',
     args: v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)) }),
     result: v.void(),

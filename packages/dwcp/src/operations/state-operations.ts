@@ -70,17 +70,18 @@ export const STATE_OPERATIONS: Operations = {
   }),
 
   'state.watch': operation({
-    summary: 'Sends each change of a map as an event, until it is cancelled.',
+    summary:
+      'Sends each change of a map as an event, until it is cancelled. With `withEntries`, the first event has the `entries` from before the changes.',
     ...INSPECT,
-    args: v.object({ map: Text }),
+    args: v.object({ map: Text, withEntries: Flag }),
     result: NoResult,
     events: v.union([
-      v.object({ event: v.literal('watching') }),
+      v.object({ event: v.literal('watching'), entries: v.optional(v.unknown()) }),
       v.object({ event: v.picklist(['written', 'deleted']), key: Text, value: v.optional(v.unknown()), author: Text }),
     ]),
-    async handle({ map }, { node, send, signal }) {
+    async handle({ map, withEntries }, { node, send, signal }) {
       const changes = node.state.map(map).watch({ signal })
-      await send({ event: 'watching' })
+      await send({ event: 'watching', ...(withEntries && { entries: toJson(node.state.map(map).entries()) }) })
       for await (const { key, value, author } of changes)
         await send({ event: value === undefined ? 'deleted' : 'written', key, value: toJson(value), author })
       throw new DwcpError('ERR_CORE_CLOSED', 'the node has closed')

@@ -10,6 +10,7 @@ import { OBJECT_OPERATIONS } from '../kinds/programs/operations/object-operation
 import { COPY_OPERATIONS, COPY_PEER_OPERATIONS } from './copy-operations.js'
 import { DRAIN_OPERATIONS, DRAIN_PEER_OPERATIONS } from './drain-operations.js'
 import type { Operation } from './entry/operation.js'
+import { UPLOAD_OPERATIONS, UPLOAD_PEER_OPERATIONS } from './entry/uploads.js'
 import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
@@ -31,6 +32,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...WORKLOAD_OPERATIONS,
     ...DRAIN_OPERATIONS,
+    ...UPLOAD_OPERATIONS,
     ...IMAGE_OPERATIONS,
     ...IMAGE_UPGRADE_OPERATIONS,
     ...OWNER_OPERATIONS,
@@ -62,6 +64,7 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
     ...PEER_OPERATIONS,
     ...DISK_PEER_OPERATIONS,
     ...SNAPSHOT_PEER_OPERATIONS,
+    ...UPLOAD_PEER_OPERATIONS,
     ...IMAGE_PEER_OPERATIONS,
     ...ENV_PEER_OPERATIONS,
     ...LOG_PEER_OPERATIONS,

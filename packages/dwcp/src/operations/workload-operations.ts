@@ -1,7 +1,6 @@
 import { unlessLate, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Digest } from '../kinds/machines/operations/image-operations.js'
 import { startMachine } from '../kinds/machines/operations/off-operations.js'
 import { loadProgram } from '../kinds/programs/operations/program-file.js'
 import { parseAddress } from '../links/peer-directory.js'
@@ -10,6 +9,7 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, StartedStatus, Status, Text } from './entry/schemas.js'
 import { throttle } from './entry/throttle.js'
+import { Digest, gatherUpload } from './entry/uploads.js'
 import { certificateEndOf, HEALTH_FIELDS, hasUserKey, healthOf } from './health.js'
 
 /** How far the forecast of each link looks ahead. */
@@ -40,6 +40,7 @@ const MachineOptions = v.object({
 const Run = v.object({
   program: v.optional(Text),
   module: v.optional(Base64),
+  upload: v.optional(Digest),
   seed: v.optional(Count),
   shards: v.optional(Count),
   env: v.optional(EnvValues),
@@ -90,10 +91,11 @@ export const WORKLOAD_OPERATIONS: Operations = {
   }),
 
   run: operation({
-    summary: 'Starts `program`, which is bundled or a file of this node, or `module`.',
+    summary:
+      'Starts `program`, which is bundled or a file of this node, or `module`, or the module of `image.upload` whose digest is `upload`.',
     ...DEPLOY,
     args: Run,
-    newArguments: ['env'],
+    newArguments: ['env', 'upload'],
     result: StartedStatus,
     handle: (args, context) => run(args, context),
   }),
@@ -101,7 +103,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
   'run-durable': operation({
     summary: 'Starts a durable workload, unless it exists.',
     ...DEPLOY,
-    newArguments: ['env'],
+    newArguments: ['env', 'upload'],
     args: v.object({ ...Run.entries, ...Durable.entries }),
     result: StartedStatus,
     handle: ({ replicas, takeOverMs, whenFewer, ...args }, context) =>
@@ -124,7 +126,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       ...MachineOptions.entries,
     }),
     result: StartedStatus,
-    handle({ machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit, ...options }, context) {
+    async handle({ machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit, ...options }, context) {
       const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit })
       // They choose the ports of the host and the size of the machine.
       if (context.role !== undefined && context.tenant !== undefined && (digest !== undefined || Object.keys(changes).length > 0))
@@ -134,7 +136,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
         ...withoutUndefined({ ...options, durable: typeof durable === 'object' ? withoutUndefined(durable) : durable }),
       }
       if (digest === undefined) return startMachine(start, context, changes)
-      return context.programs.uploads.read(digest, (diskImage) => startMachine(start, context, { ...changes, diskImage }))
+      return (await gatherUpload({ digest }, context)).read(digest, (diskImage) => startMachine(start, context, { ...changes, diskImage }))
     },
   }),
 
@@ -198,10 +200,10 @@ export const WORKLOAD_OPERATIONS: Operations = {
 }
 
 async function run(
-  { program, module: uploaded, id, ...options }: v.InferOutput<typeof Run>,
+  { program, module: sent, upload, id, ...options }: v.InferOutput<typeof Run>,
   context: OperationContext,
   durable?: DurableOptions,
 ): Promise<StartedWorkload> {
-  const { module, name } = await loadProgram({ program, module: uploaded }, context)
+  const { module, name } = await loadProgram({ program, module: sent, upload }, context)
   return context.node.run(module, withoutUndefined({ id: id ?? name, ...options, durable, onBehalfOf: context.principal }))
 }

@@ -61,7 +61,8 @@ test('a key that the provider has withdrawn stops working after ten minutes', as
 
 test('the path of a group gives its role, that of a subgroup does not, and the refusal shows the claim', async () => {
   const { check, sign } = await startProvider()
-  const [group, subgroup] = [await sign(['/dwcp:shop:admin']), await sign(['/team/dwcp:admin'])]
+  const group = await sign(['/dwcp:shop:admin'])
+  const subgroup = await sign(['/team/dwcp:admin'])
   expect(await check(group.token)).toEqual([{ user: 'oidc:ann', role: 'admin', tenant: 'shop' }])
   await expect(check(subgroup.token)).rejects.toThrow('it is ["/team/dwcp:admin"]')
 })

@@ -44,6 +44,8 @@ export function openApiOf(operations: readonly OperationDescription[]): object {
       version: '1',
       description: 'With `Accept: text/event-stream`, an operation sends its events, and then one named `result` or `error`.',
     },
+    // Relative to this document, so that a proxy's prefix stays.
+    servers: [{ url: '.' }],
     paths: {
       ...Object.fromEntries(paths),
       '/v1/workloads/{workload}/requests': {

@@ -16,12 +16,14 @@ import type { DwcpNode } from '@dwcp/core'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
+import { isForwarded } from '../http/own-site.js'
 import { errorForTenant } from '../http/public-details.js'
 import { RateLimit } from '../http/rate-limit.js'
 import { MAX_CALL_BYTES, traceOf } from '../http/requests.js'
 import { type Gateway, type GatewayOptions, openServer, type Routes, type ServerParts } from '../http/server.js'
 import { findTenant, TenantGate } from '../http/tenant-gate.js'
 import { type ApiCaller, type HeldRoles, isAtLeast, joinAnswers, rolesFor } from './api-caller.js'
+import { MajorityGate } from './majority-gate.js'
 import type { OidcOptions } from './oidc.js'
 import { answerOperation } from './operation-route.js'
 import { isOwnToken, TokenCheck } from './tokens.js'
@@ -81,6 +83,7 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
   const tokens = new TokenCheck(node, clock)
   const workloads = new WorkloadRoutes(node, parts)
   const tenants = new TenantGate(node, clock)
+  const majority = new MajorityGate(node, parts)
   const rate = new RateLimit(requestsPerSecond, 'requests', clock)
   const misses = new RateLimit(UNKNOWN_TOKENS_PER_SECOND, 'unknown tokens', clock)
   const documents = new RateLimit(DOCUMENTS_PER_SECOND, 'requests for /openapi.json', clock)
@@ -98,7 +101,7 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
   }
 
   async function requireViewer(request: IncomingMessage): Promise<void> {
-    if (isPrivate && request.headers.authorization === undefined) {
+    if (isPrivate && !isForwarded(request) && request.headers.authorization === undefined) {
       if (parts.publicMetrics) return
       const other = 'or open them to all users of this host with --public-metrics ("publicMetrics" in a program)'
       throw gatewayError('ERR_GATEWAY_TOKEN', `the metrics name the workloads: send "Authorization: Bearer <token>", ${other}`)
@@ -138,11 +141,18 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
       )
     }
     rate.take(who)
+    const requireMajority = majority.admit(request)
     // A stream ends when its token does, but not when that cannot be checked for a moment.
-    const check = (): Promise<unknown> =>
+    const checkToken = (): Promise<unknown> =>
       authenticate(request).catch((error: unknown) => (isDwcpError(error, 'ERR_GATEWAY_BUSY') ? undefined : Promise.reject(error)))
+    const check = (): Promise<unknown> => checkToken().then(requireMajority)
+    // An order that was given with a valid token cannot be resumed with the next one, so only a revocation cancels it.
+    const checkOrder = (): Promise<unknown> =>
+      checkToken().catch((error: unknown) =>
+        isDwcpError(error) && error.details['reason'] === 'expired' ? undefined : Promise.reject(error),
+      )
     if (path.startsWith('/v1/workloads/')) {
-      const [caller] = rolesFor(held, 'caller', { workload: workloadIn(path) })
+      const [caller] = rolesFor(held, 'caller', { workload: workloadIn(request, path) })
       return await inRole(caller, () => workloads.answer(request, response, { path, query, caller, check }))
     }
     const operations = node.operations.list()
@@ -174,7 +184,8 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
       },
       maxBodyBytes,
       signal: closing,
-      check,
+      // A lock has no end of its own.
+      check: operation.isRead ? check : name === 'kv.lock' ? checkToken : checkOrder,
       clock,
     })
   }

@@ -4,7 +4,7 @@ import { type DwcpNode, defineOperation, ROLES } from '@dwcp/core'
 import type { Kv, KvEntry } from '@dwcp/core/consensus'
 import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
-import { gatewayError } from '../errors.js'
+import { gatewayError, tokenExpired } from '../errors.js'
 import { findTenant } from '../http/tenant-gate.js'
 import type { ApiCaller } from './api-caller.js'
 
@@ -127,7 +127,7 @@ export class TokenCheck {
     const found = tokens.get(token) ?? (await this.#find(token, onMiss))
     tokens.set(token, found)
     if (found.expiresAt !== undefined && !(Date.parse(found.expiresAt) > this.#clock.nowMs()))
-      throw gatewayError('ERR_GATEWAY_TOKEN', `the token has expired at ${found.expiresAt}`)
+      throw tokenExpired(`the token has expired at ${found.expiresAt}`)
     return found.caller
   }
 

@@ -12,7 +12,10 @@ import { Feeds } from '../programs/feeds.js'
 import type { ApiCaller } from './api-caller.js'
 import { KeptAnswers } from './kept-answers.js'
 
-const ROUTE = /^(?:POST \/v1\/workloads\/([^/]+)\/(?:requests|calls\/([^/]+))|GET \/v1\/workloads\/([^/]+)\/feeds\/([^/]+))$/
+/** nginx decodes the path when it takes a prefix off, so the slash of a tenant's workload may come as it is. */
+const ROUTE = /^\/v1\/workloads\/(.+?)\/(?:requests|calls\/([^/]+)|feeds\/([^/]+))$/
+/** A workload named `shop/calls` gets bytes at the path of the method `requests` of `shop`, so the type of the body decides. */
+const BYTES_ROUTE = /^\/v1\/workloads\/([^/]+\/calls)\/requests$/
 const MAX_KEY_LENGTH = 255
 
 interface Admitted {
@@ -40,9 +43,9 @@ export class WorkloadRoutes {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse, { path, query, caller, check }: Admitted): Promise<void> {
-    const [, called, method, followed, feed] = ROUTE.exec(`${request.method} ${path}`) ?? []
-    const workload = decode(called ?? followed ?? '')
-    if (workload === '')
+    const [, , method, feed] = routeOf(request, path)
+    const workload = workloadIn(request, path)
+    if (workload === '' || request.method !== (feed === undefined ? 'POST' : 'GET'))
       throw gatewayError('ERR_GATEWAY_NOT_FOUND', 'a workload has the routes POST requests, POST calls/<method> and GET feeds/<name>')
     if (caller.role === 'viewer') throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'a workload needs the role caller, and this is a viewer')
     const target = { workload, object: (query && new URLSearchParams(query).get('object')) || undefined }
@@ -70,7 +73,10 @@ export class WorkloadRoutes {
 }
 
 /** The workload that a path below `/v1/workloads/` names. */
-export const workloadIn = (path: string): string => decode(path.split('/')[3] ?? '')
+export const workloadIn = (request: IncomingMessage, path: string): string => decode(routeOf(request, path)[1] ?? '')
+
+const routeOf = ({ headers }: IncomingMessage, path: string): readonly (string | undefined)[] =>
+  (headers['content-type'] === 'application/octet-stream' ? BYTES_ROUTE.exec(path) : null) ?? ROUTE.exec(path) ?? []
 
 function decode(part: string): string {
   try {

@@ -1,11 +1,32 @@
 // This file runs in browsers too, so it uses only what they have.
-import type { WorkloadCalls } from '@dwcp/client'
+import type { Operations, PreviewedOperation, WorkloadCalls } from '@dwcp/client'
 import { callOperation, openApi, workloadCalls } from '@dwcp/client/transport'
 import type { DryRun } from '@dwcp/core'
 import { isDwcpError, olderMessages } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
-import type { ApiOperations, PreviewedOperation } from './api-operations.js'
 import { callNameOf } from './strict-calls.js'
+
+/** The arguments and the result of each operation, as `@dwcp/client` has them. */
+export type ApiOperations = {
+  [Name in keyof Operations]: {
+    args: LooseArguments<Operations[Name]['args']>
+    result: Name extends 'spec.list' | 'spec.history' | 'kv.range' | 'kv.changes'
+      ? LooseResult<Operations[Name]['result']>
+      : Operations[Name]['result']
+  }
+}
+
+/** Programs of 3.4.0 may give any record as a spec, and a variable as `dryRun`. */
+type LooseArguments<Args> = string extends keyof Args
+  ? Record<string, unknown>
+  : {
+      [Key in keyof Args]: Key extends 'dryRun' ? boolean | undefined : Key extends 'specs' ? readonly Record<string, unknown>[] : Args[Key]
+    }
+
+/** They may also read any field of a spec, and of a key's entry. */
+type LooseResult<Value> = Value extends { readonly createRevision: number }
+  ? Record<string, unknown>
+  : { [Key in keyof Value]: Key extends 'spec' ? Record<string, unknown> : LooseResult<Value[Key]> }
 
 /** How a client reaches the API. */
 export interface ApiClientOptions {
@@ -39,12 +60,13 @@ export interface ApiClient extends WorkloadCalls {
   ): Promise<Name extends keyof ApiOperations ? ApiOperations[Name]['result'] : unknown>
 }
 
-/** Creates a client of the API at `url`. @throws RangeError if the token would leave this machine without TLS. */
+/** Creates a client of the API at `url`, on the transport of `@dwcp/client`. @throws RangeError if the token would leave this machine without TLS. */
 export function createApiClient(url: string, options: ApiClientOptions = {}): ApiClient {
   if (typeof url !== 'string' || typeof options !== 'object' || options === null)
     throw new TypeError('give a URL as text, and an object of options')
-  const failure = (message: string, cause: unknown): Error => gatewayError('ERR_GATEWAY_UNREACHABLE', message, cause)
-  const api = openApi([url], { token: options.token, repeats: false, failure })
+  const failure = (message: string, cause: unknown): Error =>
+    isDwcpError(cause) ? cause : gatewayError('ERR_GATEWAY_UNREACHABLE', message, cause)
+  const api = openApi([url], { token: options.token, probes: false, failure })
   return {
     ...workloadCalls(api),
     async call(operation: string, args: object, given: ApiCallOptions = {}) {

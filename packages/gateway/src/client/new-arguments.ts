@@ -3,14 +3,14 @@
 /** The arguments that nodes of a released version would ignore, by operation. */
 // biome-ignore format: it is generated
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
-  'run': ['env'],
-  'run-durable': ['env'],
+  'run': ['env', 'upload'],
+  'run-durable': ['env', 'upload'],
   'run-machine': ['durable', 'useDisks', 'digest', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'firmware', 'cloudInit'],
   'migrate': ['prepare', 'uid', 'expectedNode'],
   'prefetch': ['uid', 'expectedNode'],
   'drain': ['node', 'prepare'],
   'undrain': ['node'],
-  'image.upload': ['isDisk', 'zeroBytes'],
+  'image.upload': ['isDisk', 'zeroBytes', 'isModule'],
   'run-image': ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health', 'allow'],
   'upgrade-image': ['uid', 'expectedNode'],
   'fleet-migrate': ['prepare', 'uid', 'expectedNode'],

@@ -29,3 +29,7 @@ export function requireOwnSite({ headers, method }: Pick<IncomingMessage, 'heade
   if (from === undefined ? headers['sec-fetch-site'] === 'cross-site' && !isLink : from !== name && !isLoopback(from))
     throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'this port takes no requests from pages of other sites')
 }
+
+/** Whether a request shows that a proxy has passed it on. nginx without options adds no header, and is known by its HTTP/1.0. */
+export const isForwarded = ({ headers, httpVersion }: IncomingMessage): boolean =>
+  httpVersion === '1.0' || Object.keys(headers).some((name) => /^(via|forwarded|x-forwarded-.*|x-real-ip)$/.test(name))

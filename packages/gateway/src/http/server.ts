@@ -78,8 +78,8 @@ const MAX_CONNECTIONS = 10_000
 /** Counts requests whose callers have left too, since their workloads still have them. */
 const MAX_OPEN_REQUESTS = 10_000
 const CLOSE_MS = 5000
-/** A connection outlasts the minute for which load balancers keep theirs, so that none is reused while it closes. */
-const TIMES = { headersTimeout: 10_000, keepAliveTimeout: 65_000, connectionsCheckingInterval: 5000 }
+/** A connection outlasts the ten minutes for which some load balancers keep theirs, so that none is reused while it closes. */
+const TIMES = { headersTimeout: 10_000, keepAliveTimeout: 620_000, connectionsCheckingInterval: 5000 }
 
 /** Opens the one kind of server that this package has. @throws `ERR_GATEWAY_LISTEN` */
 export async function openServer(

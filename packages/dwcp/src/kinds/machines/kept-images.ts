@@ -17,11 +17,14 @@ import type { Kinds } from '../kinds.js'
 interface KeptParts {
   readonly directory: string
   readonly uploads: HeldImages
+  readonly modules: HeldImages
   readonly transport: MessageTransport
   readonly calls: FleetCalls
   readonly kinds: Kinds
   readonly clock: Clock
 }
+
+type Take = (pieces: AsyncIterable<Uint8Array>) => Promise<void>
 
 const CHANNEL = 'kept-images'
 const DIGEST = /^[0-9a-f]{64}$/
@@ -32,8 +35,8 @@ export class KeptImages implements ImageAccess, Disposable {
   readonly #parts: KeptParts
   readonly #receiver: Disposable
   readonly #turns = new KeyedSerialQueue<string>()
-  /** The images that are being fetched, each with the node that was asked. */
-  readonly #awaited = new Map<string, NodeId>()
+  /** The images that are being fetched, each with the node that was asked, and with what takes its bytes. */
+  readonly #awaited = new Map<string, { readonly from: NodeId; readonly take: Take }>()
   readonly #readers = new Set<{ readonly digest: string }>()
   /** Settles when what a crash has left of a file is removed. */
   readonly #cleared: Promise<unknown>
@@ -70,15 +73,21 @@ export class KeptImages implements ImageAccess, Disposable {
 
   fetch(digest: string, from: NodeId, signal: AbortSignal): Promise<void> {
     return this.#turns.run(digest, async () => {
-      if ((await this.#statOf(digest)) !== undefined) return
-      this.#awaited.set(digest, from)
-      await this.#parts.calls.call(from, { kind: 'image', digest }, signal).finally(() => this.#awaited.delete(digest))
+      if ((await this.#statOf(digest)) === undefined) await this.#ask(digest, from, (pieces) => this.#write(digest, pieces), signal)
+    })
+  }
+
+  /** Gets a whole upload of another node, and holds it as if it had been uploaded here. */
+  fetchUpload(held: HeldImages, digest: string, from: NodeId, signal: AbortSignal): Promise<void> {
+    return this.#turns.run(digest, async () => {
+      if (!held.has(digest)) await this.#ask(digest, from, (pieces) => held.receive(verified(pieces, digest), signal), signal)
     })
   }
 
   /** Answers a node that fetches. */
   send(digest: string, to: NodeId, signal: AbortSignal): Promise<void> {
-    return this.read(digest, (image) => {
+    const holder = [this.#parts.uploads, this.#parts.modules].find((held) => held.has(digest)) ?? this
+    return holder.read(digest, (image) => {
       const source = { lengthBytes: digest.length + image.lengthBytes, stream: withHead(Buffer.from(digest), image.stream()) }
       return sendStream(this.#parts, { to, channel: CHANNEL, signal }, source)
     })
@@ -111,12 +120,17 @@ export class KeptImages implements ImageAccess, Disposable {
     this.#receiver[Symbol.dispose]()
   }
 
+  async #ask(digest: string, from: NodeId, take: Take, signal: AbortSignal): Promise<void> {
+    this.#awaited.set(digest, { from, take })
+    await this.#parts.calls.call(from, { kind: 'image', digest }, signal).finally(() => this.#awaited.delete(digest))
+  }
+
   async #receive(from: NodeId, { stream }: IncomingObject): Promise<void> {
     const { head, rest } = await splitHead(stream, 64)
     const digest = head.toString('latin1')
-    if (this.#awaited.get(digest) !== from)
-      throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.transport.self} has not asked for this image`)
-    await this.#write(digest, rest)
+    const awaited = this.#awaited.get(digest)
+    if (awaited?.from !== from) throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.transport.self} has not asked for this image`)
+    await awaited.take(rest)
   }
 
   async #write(digest: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {

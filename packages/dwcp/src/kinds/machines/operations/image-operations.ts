@@ -1,17 +1,10 @@
-import { MAX_ZERO_BYTES, withoutUndefined } from '@dwcp/base'
+import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
-import { Amount, Base64, Count, EnvValues, Flag, Placement, Status, Text } from '../../../operations/entry/schemas.js'
-import { MAX_DISK_IMAGE_BYTES } from '../../image-file.js'
-import { MACHINE_KIND } from '../../kind-names.js'
+import { Amount, Count, EnvValues, Flag, Placement, Status, Text } from '../../../operations/entry/schemas.js'
+import { Digest, gatherUpload } from '../../../operations/entry/uploads.js'
 
-export const Digest: v.GenericSchema<string> = v.pipe(
-  v.string(),
-  v.regex(/^[0-9a-f]{64}$/, 'it must be a SHA-256 in 64 small hexadecimal digits'),
-)
-/** The largest container image. */
-const MAX_TAR_BYTES = 4 * 2 ** 30
 const Duration = v.optional(v.pipe(Amount, v.maxValue(86_400_000)))
 export const Label: v.OptionalSchema<v.GenericSchema<string>, undefined> = v.optional(v.pipe(v.string(), v.maxLength(256)))
 export const Health: v.OptionalSchema<v.GenericSchema<unknown, false | object>, undefined> = v.optional(
@@ -26,34 +19,8 @@ const Durable = v.object({
   whenFewer: v.optional(v.picklist(['wait', 'go on'])),
 })
 
-/** Images. A caller sends the bytes, and never names a file of the node. */
+/** Container images. */
 export const IMAGE_OPERATIONS: Operations = {
-  'image.upload': operation({
-    summary:
-      'Takes the piece `data` at `offset` of the image with this SHA-256 and length, and keeps that file for ten minutes. The next piece begins at `receivedBytes`. Without `data` it only asks. A disk image needs `isDisk`, and `zeroBytes` stands for a piece of zeros.',
-    ...DEPLOY,
-    // The audit log records the start, which names the digest.
-    isChange: false,
-    newArguments: ['isDisk', 'zeroBytes'],
-    args: v.object({
-      digest: Digest,
-      lengthBytes: v.pipe(Count, v.minValue(1)),
-      offset: v.optional(Count, 0),
-      data: v.optional(Base64, ''),
-      isDisk: Flag,
-      zeroBytes: v.optional(v.pipe(Count, v.maxValue(MAX_ZERO_BYTES))),
-    }),
-    result: v.object({ receivedBytes: Count }),
-    async handle({ data, isDisk, zeroBytes, ...piece }, { context: { kinds }, programs }) {
-      // The image may be for another node, but only a node that runs machines gives it room.
-      const maxBytes = Math.min(kinds.require(MACHINE_KIND).maxImageBytes ?? 0, isDisk ? MAX_DISK_IMAGE_BYTES : MAX_TAR_BYTES)
-      if (piece.lengthBytes > maxBytes) throw new RangeError(`an image may have ${maxBytes} bytes, not ${piece.lengthBytes}`)
-      if (zeroBytes && data !== '') throw new RangeError('a piece has "data" or "zeroBytes", not both')
-      const bytes = zeroBytes ? Buffer.alloc(zeroBytes) : Buffer.from(data, 'base64')
-      return { receivedBytes: await programs.uploads.take({ ...piece, bytes }) }
-    },
-  }),
-
   'run-image': operation({
     summary:
       'Starts the container image that was uploaded under `digest` as a virtual machine. One that is off keeps its volumes, and tries another image under the gate `health`.',
@@ -81,7 +48,7 @@ export const IMAGE_OPERATIONS: Operations = {
       durable: v.optional(v.union([v.boolean(), Durable])),
     }),
     result: Status,
-    handle: (
+    handle: async (
       {
         digest,
         volumes,
@@ -102,9 +69,9 @@ export const IMAGE_OPERATIONS: Operations = {
       },
       context,
     ) => {
-      const { node, principal, programs, signal } = context
+      const { node, principal, signal } = context
       requireUndeclared(options.id, context)
-      return programs.uploads.read(digest, (image) =>
+      return (await gatherUpload({ digest }, context)).read(digest, (image) =>
         node.run(
           {
             image,

@@ -7,10 +7,11 @@ import { expectationsFor, requireAsExpected } from '../../../operations/entry/ex
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, Described, EnvValues, Flag, StateName, Status, StatusName, Text } from '../../../operations/entry/schemas.js'
+import { Digest, gatherUpload } from '../../../operations/entry/uploads.js'
 import type { WorkloadStatus } from '../../../workloads/workload-status.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { SHUTDOWN_MS } from '../wanted/wanted-machine.js'
-import { Digest, Health, Label, requireUndeclared } from './image-operations.js'
+import { Health, Label, requireUndeclared } from './image-operations.js'
 import { requireAtRest, Timeout } from './order-operations.js'
 
 const Upgrade = v.object({
@@ -43,9 +44,9 @@ export const IMAGE_UPGRADE_OPERATIONS: Operations = {
     args: v.object({ ...Upgrade.entries, digest: Digest }),
     expects: 'by itself',
     result: Upgraded,
-    handle: ({ digest, ...order }, context) =>
+    handle: async ({ digest, ...order }, context) =>
       // The control loop names an image that its node keeps for a spec.
-      context.programs[order.label === undefined || context.programs.uploads.has(digest) ? 'uploads' : 'images'].read(
+      context.programs[(await gatherUpload({ digest }, context)).has(digest) || order.label === undefined ? 'uploads' : 'images'].read(
         digest,
         async (image) => {
           const { fleet, node, principal, runtime, signal } = context

@@ -1,20 +1,29 @@
 import { basename, extname } from 'node:path'
-import { messageOf, readFileLimited } from '@dwcp/base'
-import { DwcpError } from '@dwcp/interface'
+import { messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
+import { DwcpError, type WorkloadImage } from '@dwcp/interface'
 import { loadWorkload } from '@dwcp/migration/host'
 import { type OperationContext, operationError } from '../../../operations/entry/operation.js'
+import { gatherUpload } from '../../../operations/entry/uploads.js'
 
 const BUNDLED = ['hash-chain', 'kv', 'simulation'] as const
 
 /**
- * Loads the `module` in base64, or else the `program`, which is bundled or a file of this node. It also gives the default name of its
+ * Loads the `module` in base64, or the `upload`, or else the `program`, which is bundled or a file of this node. It also gives the default name of its
  * workload. @throws `ERR_CORE_FILE`, `ERR_CORE_DENIED`
  */
 export async function loadProgram(
-  { module: uploaded, program: source }: { readonly module?: string | undefined; readonly program?: string | undefined },
-  { context: { kinds, rights }, principal, role }: OperationContext,
+  { module: uploaded, program: source, upload: digest }: { readonly [Name in 'module' | 'program' | 'upload']?: string | undefined },
+  context: OperationContext,
 ): Promise<{ readonly module: Uint8Array; readonly name?: string }> {
+  const { principal, role } = context
+  const { kinds, rights } = context.context
   if (uploaded !== undefined) return { module: new Uint8Array(Buffer.from(uploaded, 'base64')) }
+  if (digest !== undefined) {
+    const held = await gatherUpload({ digest, isModule: true }, context)
+    const read = (image: WorkloadImage): Promise<Uint8Array> =>
+      readStreamLimited(image.stream(), 'the upload', { maxBytes: image.lengthBytes })
+    return { module: new Uint8Array(await held.read(digest, read)) }
+  }
   if (source === undefined) throw operationError('"program" is missing')
   const bundled = BUNDLED.find((name) => name === source)
   if (bundled !== undefined) return { module: await loadWorkload(bundled), name: bundled }

@@ -23,7 +23,7 @@ const keyOf = (name: string): string => (/^\w+$/.test(name) ? name : JSON.string
 /** Returns the texts of `operations.ts` and `described.ts`. */
 export function clientTypes(operations: readonly OperationDescription[]): { operations: string; described: string } {
   const { checker, exported } = readSources()
-  const named = new Set(['DryRun'])
+  const named = new Set(['DryRun', 'JobKind', 'JobState'])
 
   function typeOf(schema: JsonSchema | boolean | undefined, isInput: boolean): string {
     if (typeof schema !== 'object') return 'unknown'
@@ -73,6 +73,7 @@ export function clientTypes(operations: readonly OperationDescription[]): { oper
   }
   /** Spells a type of the SDK as it is in JSON, which has no `undefined`. */
   function spell(given: ts.Type, isDeclaration = false): string {
+    if (given.flags & ts.TypeFlags.Unknown) return 'unknown'
     const type = checker.getNonNullableType(given)
     const name = isDeclaration ? undefined : [...named].find((one) => declared(one) === type)
     if (name !== undefined) return name
@@ -108,6 +109,9 @@ ${KEEP}export type PreviewedOperation = ${namesOf(({ hasPreview }) => hasPreview
 
 /** The operations that only read, and so may be repeated. */
 ${KEEP}export const READS: readonly string[] = [${namesOf(({ isRead }) => isRead).join(', ')}]
+
+/** The operations that are jobs, and so may be repeated with their \`key\`. */
+${KEEP}export const JOBS = [${namesOf(({ isJob }) => isJob).join(', ')}] as const
 
 /** The operations that send events. */
 ${KEEP}export const WITH_EVENTS: readonly string[] = [${namesOf(({ events }) => events).join(', ')}]

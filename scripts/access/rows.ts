@@ -5,10 +5,10 @@ const rowsOf = (names: Readonly<Record<string, string>>): Readonly<Record<string
 
 /** The least role that may call each operation over the API. Only the node's own user may call a `local` one. */
 export const OPERATIONS = rowsOf({
-  viewer: `status figures snapshot.list copies.list fleet fleet-watch whoami flags group.status spec.history spec.list spec.wait explain
+  viewer: `jobs.list jobs.get jobs.wait status figures snapshot.list copies.list fleet fleet-watch whoami flags group.status spec.history spec.list spec.wait explain
     audit.list audit.verify flags.rollout-status control.overview peer.card peer.list cost`,
   caller: 'objects',
-  deployer: `run run-durable run-machine run-image image.upload upgrade-image fleet-migrate revive upgrade end revert env.set env.list
+  deployer: `jobs.cancel run run-durable run-machine run-image image.upload upgrade-image fleet-migrate revive upgrade end revert env.set env.list
     secret.set secret.delete logs.read pause resume reboot power-button grow-disk change-machine console.read console.type exec exec.read
     exec.write exec.signal exec.resize exec.close stop start delete-disks snapshot.take snapshot.restore snapshot.delete snapshot.clone
     losses copies.verify program.put spec.apply spec.rollback spec.delete`,
@@ -33,6 +33,8 @@ export const OF_TENANTS: Readonly<Record<string, object>> = {
   ...rowsWith({ name: VAULT }, 'explain spec.history spec.rollback spec.delete spec.list'),
   ...rowsWith({ key: VAULT_KEY }, 'kv.range kv.put kv.delete kv.changes'),
   ...rowsWith({}, 'whoami control.overview'),
+  ...rowsWith(workload, 'jobs.list'),
+  ...rowsWith({ id: 'shop/0' }, 'jobs.get jobs.wait jobs.cancel'),
   'audit.list': { subject: VAULT },
   'console.type': { ...workload, data: 'AA==' },
   'env.set': { ...workload, settings: { COLOUR: 'stolen' } },
@@ -51,7 +53,9 @@ export const PEER_CALLS = rowsOf({
   trusted: `checkpoint image restore abandon-copy run rest delete-disks snapshot-step upgrade-image env secret-key logs verify-copies drain
     undrain reconfigure doubt-copies recover migrate revive upgrade end revert stop start order.pause order.resume order.reboot
     order.power-button order.grow-disk order.change-machine order.console.read order.console.type order.exec order.exec.read
-    order.exec.write order.exec.signal order.exec.resize order.exec.close upload find-upload`,
+    order.exec.write order.exec.signal order.exec.resize order.exec.close upload find-upload
+    job.find job.wait job.cancel job.witness job.settle
+    snapshot.take snapshot.restore snapshot.clone`,
 })
 
 /**

@@ -11,6 +11,7 @@ import { EXIT } from './errors.js'
 import { addFlagsCommand } from './flags/flags-command.js'
 import { addCopiesCommand } from './fleet/copies-command.js'
 import { addFleetCommand } from './fleet/fleet-command.js'
+import { addJobsCommand } from './fleet/jobs-command.js'
 import { addForecastCommand } from './forecast/forecast-command.js'
 import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
@@ -81,6 +82,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Move workloads:')
   addMoveCommands(program)
   addDrainCommand(program)
+  addJobsCommand(program)
   program.commandsGroup('Watch the fleet:')
   addPsCommand(program)
   addFleetCommand(program)

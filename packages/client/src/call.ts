@@ -1,4 +1,3 @@
-import { unlessAborted } from '@dwcp/base'
 import type { DryRun } from './described.js'
 import { checkOptions, refusal, uniformError } from './errors.js'
 import { linkedTo } from './linked-to.js'
@@ -15,7 +14,7 @@ export type EventOf<Name extends OperationName> = Operations[Name]['event']
 
 /** What each call takes. */
 export interface Cancellable {
-  /** Tells the node to give up, and rejects at once with its reason. It may be too late to stop an order. */
+  /** Tells the node to give up, and rejects with its reason: at once, or for a job within a second. It may be too late to stop an order. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -64,7 +63,7 @@ export type Transport = (
   options: { readonly signal: AbortSignal; readonly onEvent: ((event: unknown) => Promise<void>) | undefined; readonly isRead: boolean },
 ) => Promise<unknown>
 
-/** Makes calls that behave alike on each transport. They end when `closing` aborts. */
+/** Makes calls that behave alike on each transport. They end when `closing` aborts, if the transport then rejects. */
 export function callsOver(transport: Transport, closing: AbortSignal): Call {
   return async (name: string, args: object = {}, options: CallOptions<never> = {}): Promise<ReturnType<typeof JSON.parse>> => {
     checkOptions('call', options, ['signal', 'onEvent'])
@@ -79,13 +78,13 @@ export function callsOver(transport: Transport, closing: AbortSignal): Call {
     const { onEvent: listener } = options
     const onEvent = async (event: unknown): Promise<void> => {
       try {
-        if (listener && isPending) await Reflect.apply(listener, undefined, [event])
+        if (listener && isPending && !signal.aborted) await Reflect.apply(listener, undefined, [event])
       } catch (error) {
         abort.abort(error)
       }
     }
     const isRead = READS.includes(name)
-    return await unlessAborted(signal, transport(name, json, { signal, onEvent: listener && onEvent, isRead }))
+    return await transport(name, json, { signal, onEvent: listener && onEvent, isRead })
       .catch((error: unknown) => Promise.reject(signal.aborted ? signal.reason : uniformError(error)))
       .finally(() => (isPending = false))
   }

@@ -6,6 +6,8 @@ import type { FleetState, WorkloadInfo } from './fleet-state.js'
 import { followFleet } from './follow-fleet.js'
 import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Workload } from './handle-types.js'
 import { createMachine, createProgram, machineNamed, nodeNamed, programNamed, readState, workloadNamed } from './handles.js'
+import { type FleetJobs, jobsOver } from './jobs.js'
+import { resumingJobs } from './resume-jobs.js'
 import { type ImageSource, type UploadOptions, upload } from './upload.js'
 
 /**
@@ -18,6 +20,7 @@ export interface FleetClient extends AsyncDisposable {
   /** The workloads of all kinds. */
   readonly workloads: { list(options?: Cancellable): Promise<readonly WorkloadInfo[]>; get(name: string): Workload }
   readonly nodes: { list(options?: Cancellable): Promise<readonly FleetMember[]>; get(name: string): FleetNode }
+  readonly jobs: FleetJobs
   readonly call: Call
   /** Gives the nodes, the workloads and the problems of one moment. */
   state(options?: Cancellable): Promise<FleetState>
@@ -34,13 +37,14 @@ export interface FleetClient extends AsyncDisposable {
 
 /** Makes the client that calls a node over `transport`. Its `close` aborts `closing`. */
 export function fleetClientOver(transport: Transport, closing: AbortController = new AbortController()): FleetClient {
-  const call = callsOver(transport, closing.signal)
+  const call = callsOver(resumingJobs(transport), closing.signal)
   const close = async (): Promise<void> => closing.abort(new DwcpError('ERR_CLIENT_CLOSED', 'the client was closed'))
   return {
     machines: { create: (options) => createMachine(call, options), get: (name) => machineNamed(call, name) },
     programs: { create: (options) => createProgram(call, options), get: (name) => programNamed(call, name) },
     workloads: { list: async (options) => (await readState(call, options)).workloads, get: (name) => workloadNamed(call, name) },
     nodes: { list: async (options) => (await readState(call, options)).nodes, get: (name) => nodeNamed(call, name) },
+    jobs: jobsOver(call),
     call,
     state: (options) => readState(call, options),
     events: (options) => followFleet(call, options),

@@ -9,7 +9,7 @@ import { WITH_EVENTS } from './operations.js'
 import { upload } from './upload.js'
 
 /** Calls an operation with what a handle gives and with its caller's options. The node refuses those that it does not know. */
-async function order<Name extends OperationName>(
+export async function order<Name extends OperationName>(
   call: Call,
   name: Name,
   given: Partial<ArgsOf<Name>>,

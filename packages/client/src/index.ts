@@ -16,6 +16,8 @@ export type {
   FleetMember,
   FleetWorkload,
   ImageStatus,
+  JobKind,
+  JobState,
   LibvirtProgress,
   LibvirtReport,
   LibvirtSockets,
@@ -38,6 +40,7 @@ export type { FleetClient } from './fleet-client.js'
 export type { FleetProblem, FleetState, WorkloadInfo } from './fleet-state.js'
 export type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
 export type { Created, FleetNode, Machine, MachineOptions, OptionsOf, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
+export type { FleetJob, FleetJobs, JobHandle } from './jobs.js'
 export type { Operations, PreviewedOperation } from './operations.js'
 export type { ImageSource, UploadOptions } from './upload.js'
 export type { ApiWorkloadOptions, AsJson, Invocation, Invoked, MethodOf, WorkloadCalls } from './workload-calls.js'

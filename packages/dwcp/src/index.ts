@@ -369,6 +369,7 @@ export type {
   UnreachablePair,
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
+export type { Job, JobKind, JobState } from './jobs/job-types.js'
 export type { ImageHealth, ImageUpgradeOptions } from './kinds/image-upgrade.js'
 export type { KindOptions } from './kinds/kinds.js'
 export { allowedHosts } from './kinds/programs/calls/allowed-hosts.js'

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
+import { DwcpError } from '@dwcp/interface'
 import { isRecord } from '../is-record.js'
 import { controlError, type ErrorRecord, errorRecord, operationErrorRecord } from './control-errors.js'
 import { readJsonLines } from './json-lines.js'
@@ -10,7 +11,7 @@ export type ControlArguments = Readonly<Record<string, unknown>>
 
 /** What an operation can use while it runs. */
 export interface ControlContext {
-  /** Aborts when the caller cancels or disconnects. */
+  /** Aborts when the caller cancels or disconnects. The error for the latter has the `details.reason` `hung-up`. */
   readonly signal: AbortSignal
   /** Sends a progress event to the caller. Events are dropped while the caller does not read. */
   readonly emit: (event: object) => void
@@ -104,7 +105,8 @@ export async function serveControl(
     send({ id: 0, error: errorRecord(error) })
   } finally {
     const waiting = [...open.values()]
-    for (const { controller } of waiting) controller.abort(controlError('ERR_CLI_INTERRUPTED', 'the caller hung up'))
+    const hungUp = new DwcpError('ERR_CLI_INTERRUPTED', 'the caller hung up', { details: { reason: 'hung-up' } })
+    for (const { controller } of waiting) controller.abort(hungUp)
     await Promise.all(waiting.map(({ done }) => done))
     // The last replies are sent before the connection closes.
     output.end()

@@ -36,7 +36,7 @@ export function addDrainCommand(program: Command): void {
     )
     .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')
-    .option('--undo', 'let a drained node take workloads and copies again, and end its prepared moves')
+    .option('--undo', 'cancel a drain, let the node take workloads and copies again, and end its prepared moves')
     .option(
       '--prepare',
       'only compare the copies of the machines and prepare their moves, so that a drain within 10 minutes only switches over',
@@ -144,6 +144,10 @@ export async function showDrain(
   })
   printMoved(report, report.moved.length + report.stayed.length)
   if (report.prepared !== undefined) return report
+  for (const workload of report.rebooted ?? []) {
+    output.line(`${workload} came back by a failover, and was ${yellow('booted anew')}: it has lost what was in its memory`)
+    output.record(stamped('warn', { event: 'rebooted', workload }))
+  }
   for (const stay of report.stayed) {
     output.line(`${stay.workload} ${yellow('stays')} ${stay.isDurable ? 'on this disk' : 'here'}: ${stay.reason}`)
     output.record(stamped('warn', { event: 'stayed', ...stay }))

@@ -96,12 +96,14 @@ export class Backups {
   operations(): Readonly<Record<string, AddedOperation>> {
     const events = v.object({ event: v.picklist(['part', 'waiting']), part: v.string() })
     const local = { right: 'administer', isChange: false, events } as const
+    // A place may have a password, so the record of a job names none.
+    const asJob = (kind: 'backup' | 'restore') => ({ ...local, job: { kind }, audited: ['workload', 'as', 'tenant', 'at'] })
     const callerOf = (call: OperationCall): Caller => ({ emit: call.emit, signal: call.signal, who: whoIs(call) })
     return {
       'backup.run': defineOperation({
         summary:
           'Writes a backup to a directory of the node or to `restic:` and a repository. Without `to`, it does what the backup spec says.',
-        ...local,
+        ...asJob('backup'),
         args: v.object({ to: Text, tenant: Tenant, jurisdiction: Text, passphraseFile: Text, keep: v.optional(Count), environment }),
         result: Report,
         preview: async (args, { emit, signal }) => {
@@ -173,7 +175,7 @@ export class Backups {
       'backup.restore-in-place': defineOperation({
         summary:
           'Replaces the state of a `workload`, or else the state and the keys of a `tenant`, by those of the last backup before `at`. All that was written since is lost. With the `basis` of a dry run, it refuses if it would replace anything else.',
-        ...local,
+        ...asJob('restore'),
         args: v.object({ ...Choice, workload: Text, dryRun: v.optional(v.boolean()), basis: Text }),
         newArguments: ['passphraseFile'],
         result: v.object({ ...Report.entries, replaces: Names, stays: Names, basis: v.string() }),
@@ -196,7 +198,7 @@ export class Backups {
       'backup.restore': defineOperation({
         summary:
           'Restores the last backup before `at` into this empty cluster, or one `workload` of it. `isConfirmed` says that the old cluster is down, or that the workload may run twice. A cluster that had tokens or peers needs `rights`, and one with peers `handedOver`, which names the cluster of each program that has left since.',
-        ...local,
+        ...asJob('restore'),
         args: v.object({ ...Choice, workload: Text, as: Name, isConfirmed: v.literal(true), ...Since }),
         newArguments: ['passphraseFile', 'rights', 'handedOver'],
         result: Report,

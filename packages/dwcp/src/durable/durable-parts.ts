@@ -17,6 +17,7 @@ import type { Journal, Migrator } from '@dwcp/migration'
 import type { Activity } from '../activity.js'
 import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
+import type { JobBook } from '../jobs/job-book.js'
 import type { Kinds } from '../kinds/kinds.js'
 import type { NodeQueue } from '../node-queue.js'
 import type { Rulebook } from '../rulebook.js'
@@ -44,6 +45,7 @@ export interface DurableParts {
     | undefined
   readonly groupNames: GroupNames | undefined
   readonly activity: Activity
+  readonly jobs: Pick<JobBook, 'noteIncident'>
   readonly transport: MessageTransport
   /** Whether the link to a peer is fast enough for a pipe. */
   readonly usesPipe: (peer: NodeId) => boolean

@@ -1,6 +1,7 @@
 import { DwcpError, type NodeId, SPOT_LABEL } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
 import { siteOf } from '../fleet/node-filter.js'
+import { failoverOf } from '../jobs/incidents.js'
 import { membersOf } from '../membership/group-members.js'
 import type { CopyChecks } from './copy-checks.js'
 import { findingInWords } from './copy-types.js'
@@ -10,7 +11,7 @@ import { isOldCopy } from './workload-marks.js'
 
 /** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
-  { candidates, clock, logger, onChange, peers, probeDisks, queue, room, rules, standbys, transport, usesPipe }: DurableParts,
+  { candidates, clock, jobs, logger, onChange, peers, probeDisks, queue, room, rules, standbys, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
   { checks, loaded }: { readonly checks: CopyChecks; readonly loaded: LoadedWorkloads },
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
@@ -61,6 +62,7 @@ export function keeperOptions(
       onChange(workload)
     },
     onCompared: (workload, hasCopy) => void (hasCopy ? loaded.withoutCopies.delete(workload) : loaded.withoutCopies.add(workload)),
+    onFailover: (grant, from) => jobs.noteIncident(failoverOf(grant, from)),
     onChange,
     clock,
     logger,

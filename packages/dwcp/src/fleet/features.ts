@@ -107,6 +107,8 @@ const FEATURES = [
   'uids',
   // It takes the pieces of an upload from other members, and sends them a whole one.
   'shared-uploads',
+  // It carries out the jobs that other nodes pass on, tells of its own, and is the witness of moves to it.
+  'jobs',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -3,6 +3,7 @@ import type { Address, HostTraits, MemberState, NodeId, Principal, WorkloadId } 
 import type { EnvChange, LogLevel } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
+import type { JobRecord, JobTicket } from '../jobs/job-types.js'
 import { type MessageParser, messageParser, Name } from '../links/message-parser.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
@@ -128,7 +129,9 @@ export interface ArchiveRequest {
 }
 
 /** What one node asks of another. The table of operations has the schemas. */
-export type FleetRequest =
+export type FleetRequest = Request & { readonly job?: JobTicket }
+
+type Request =
   | WorkloadRequest
   | LogRequest
   /** A call about a command of `exec`, to the node that has its session. */
@@ -142,6 +145,8 @@ export type FleetRequest =
   | { readonly kind: 'upload' | 'find-upload'; readonly digest: string; readonly isModule?: boolean; readonly workload?: never }
   | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
+  | { readonly kind: 'job.find' | 'job.cancel'; readonly id?: string; readonly why?: string; readonly workload?: never }
+  | { readonly kind: 'job.wait' | 'job.witness' | 'job.settle'; readonly record: JobRecord; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
   | {
       readonly kind: 'drain' | 'undrain'
@@ -198,7 +203,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'delete-disks'; readonly identity: string; readonly generation: number }
     | ({ readonly kind: 'env' } & EnvChange)
     /** An order to the driver of the workload, with the arguments of its operation. */
-    | { readonly kind: `order.${string}` }
+    | { readonly kind: `order.${string}` | `snapshot.${string}` }
   )
 
 /** Asks for the lines of a program's log from a position on. With `waits`, the node holds the question for a moment if there are none. */
@@ -434,6 +439,7 @@ export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
   prepared: v.exactOptional(v.object({ rawBytes: Amount, wireBytes: Amount })),
   standby: v.exactOptional(StandbySchema),
   isOff: v.exactOptional(v.boolean()),
+  isUnmeasured: v.exactOptional(v.boolean()),
   condition: v.exactOptional(v.string()),
   placement: v.exactOptional(v.object({ node: Name, reason: v.string(), refused: v.record(Name, v.string()) })),
 })

@@ -155,9 +155,11 @@ export interface NodeMigrationReport extends MigrationReport {
   readonly isOff?: boolean
   /** How the workload stands still, such as `paused`. It has arrived in that condition. */
   readonly condition?: string
+  /** Set if the source has died before it could report a move that has succeeded. Its times and byte counts are then 0, and it has no further details. */
+  readonly isUnmeasured?: boolean
 }
 
-/** The result of a migration that any node of the fleet has carried out. */
+/** What each migration reports. Within a fleet of this version, the report also has the other fields of a {@link NodeMigrationReport}. */
 export type FleetMigrationReport = Pick<
   NodeMigrationReport,
   | 'workload'
@@ -172,6 +174,7 @@ export type FleetMigrationReport = Pick<
   | 'reusedBytes'
   | 'placement'
   | 'isOff'
+  | 'isUnmeasured'
   | 'condition'
   | 'prepared'
 > & {
@@ -265,6 +268,6 @@ export interface NodeFleet {
     image: Uint8Array | WorkloadImage,
     options?: FleetOrderOptions & ImageUpgradeOptions,
   ): Promise<WorkloadStatus>
-  /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. */
+  /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. `false` cancels a drain that is under way. */
   setDraining(isDraining: boolean): void
 }

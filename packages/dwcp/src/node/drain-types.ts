@@ -45,6 +45,8 @@ export interface DrainReport {
   readonly unprepared?: readonly { readonly workload: WorkloadId; readonly reason: string }[]
   /** The workloads that could not move. Durable ones stay on this disk when the node closes, as do machines; the others end then. */
   readonly stayed: readonly { readonly workload: WorkloadId; readonly isDurable: boolean; readonly reason: string }[]
+  /** The machines whose new host has failed them, and that were booted anew on this node. Their memory is lost. Absent if there are none. */
+  readonly rebooted?: readonly WorkloadId[]
   /** The workloads of other nodes that still count on a copy on this disk. */
   readonly copies: readonly WorkloadId[]
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */

@@ -46,6 +46,9 @@ export class Drain {
   readonly #moving = new Map<WorkloadId, DrainProgress['moving'][number]>()
   readonly #moved: DrainReport['moved'][number][] = []
   readonly #stayed: DrainReport['stayed'][number][] = []
+  /** The machines that have left while they ran, and those of them that have come back by a failover. */
+  readonly #guests = new Set<WorkloadId>()
+  readonly #rebooted = new Set<WorkloadId>()
   /** Present in a preparation. */
   #preparation: Preparation | undefined
   readonly #candidates = new Map<WorkloadId, { readonly atMs: number; readonly nodes: readonly NodeId[] }>()
@@ -152,8 +155,10 @@ export class Drain {
     const { options, ownership } = this.#parts
     for (const move of this.#moved.splice(0)) {
       const { ended, keepers, owner } = ownership.known(move.workload) ?? {}
-      if (ended === undefined && keepers !== undefined && owner === options.id) this.#seen.delete(move.workload)
+      const isBack = ended === undefined && keepers !== undefined && owner === options.id
+      if (isBack) this.#seen.delete(move.workload)
       else this.#moved.push(move)
+      if (isBack && this.#guests.has(move.workload)) this.#rebooted.add(move.workload)
     }
   }
 
@@ -168,6 +173,7 @@ export class Drain {
       await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
       await this.#parts.disks.local.read(workload)
       await this.#compare(workload, signal)
+      if (table.find(workload)?.detach !== undefined) this.#guests.add(workload)
       if (this.#isMovable(workload)) this.#moved.push(await this.#migrate(workload, signal))
       else if (table.isDurable(workload))
         throw new Error(table.status(workload).reason ?? `it ${statusInWords(table.status(workload).status)}`)
@@ -324,7 +330,8 @@ export class Drain {
     if (this.#preparation) return { moved: [], stayed: [], copies: this.#copies(), ...structuredClone(this.#preparation) }
     const doors = this.#parts.doors().filter(({ connections }) => connections > 0)
     const copies = [...this.#copies(), ...this.#lastCopies()]
-    return { moved: [...this.#moved], stayed: [...this.#stayed], copies, ...(doors.length > 0 && { doors }) }
+    const rebooted = this.#rebooted.size > 0 && { rebooted: [...this.#rebooted] }
+    return { moved: [...this.#moved], stayed: [...this.#stayed], copies, ...rebooted, ...(doors.length > 0 && { doors }) }
   }
 
   #notify(): void {

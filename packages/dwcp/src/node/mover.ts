@@ -28,6 +28,11 @@ interface MoverParts
   readonly reputation: Reputation
 }
 
+interface MoveOptions extends MigrateOptions {
+  /** Is awaited before anything is sent to a node. */
+  readonly onTarget?: (target: NodeId) => Promise<void>
+}
+
 interface MoveAwayOptions {
   readonly failed?: ReadonlyMap<NodeId, string>
   readonly toUntrusted?: boolean
@@ -50,7 +55,7 @@ export class Mover {
     this.#parts = parts
   }
 
-  async migrate(workload: WorkloadId, to: NodeId | Address, options: MigrateOptions): Promise<NodeMigrationReport> {
+  async migrate(workload: WorkloadId, to: NodeId | Address, options: MoveOptions): Promise<NodeMigrationReport> {
     if (this.#parts.scheduler.isAuto(to)) return this.moveAway(workload, options)
     return this.#onOrOff(workload, options, async (here, each) => this.#migrateTo(here, await this.peerAt(to, options.signal), each))
   }
@@ -118,7 +123,7 @@ export class Mover {
    * Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then.
    * With `toUntrusted`, it may leave the trusted domain unless it demands that.
    */
-  async moveAway(workload: WorkloadId, options: MigrateOptions, choice: MoveAwayOptions = {}): Promise<NodeMigrationReport> {
+  async moveAway(workload: WorkloadId, options: MoveOptions, choice: MoveAwayOptions = {}): Promise<NodeMigrationReport> {
     return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, choice))
   }
 
@@ -142,8 +147,8 @@ export class Mover {
   /** Calls `move` with a workload of this node, which is opened for that if it is off. */
   async #onOrOff(
     workload: WorkloadId,
-    given: MigrateOptions,
-    move: (here: HostedWorkload, options: MigrateOptions) => Promise<NodeMigrationReport>,
+    given: MoveOptions,
+    move: (here: HostedWorkload, options: MoveOptions) => Promise<NodeMigrationReport>,
   ): Promise<NodeMigrationReport> {
     using abort = new LinkedAbort(given.signal)
     const { signal } = abort
@@ -164,7 +169,7 @@ export class Mover {
     )
   }
 
-  async #moveAway(here: HostedWorkload, options: MigrateOptions, choice: MoveAwayOptions): Promise<NodeMigrationReport> {
+  async #moveAway(here: HostedWorkload, options: MoveOptions, choice: MoveAwayOptions): Promise<NodeMigrationReport> {
     const { skipsComparison = false } = choice
     const report = await this.#onBestNode(here, choice, (node) =>
       this.#migrateTo(here, node, options, { asksFirst: true, skipsComparison }),
@@ -240,7 +245,7 @@ export class Mover {
   async #migrateTo(
     workload: HostedWorkload,
     target: NodeId,
-    options: MigrateOptions,
+    { onTarget, ...options }: MoveOptions,
     { asksFirst = false, skipsComparison = false } = {},
   ): Promise<MigrationReport> {
     const { calls, closing, counter, migrator, progress, publisher, view } = this.#parts
@@ -250,6 +255,7 @@ export class Mover {
     const isDue = !this.#isKeeper(workload.id, target) || this.#parts.durable.current?.checks.hasJustArrived(workload.id) === true
     if (!skipsComparison && isDue) await compareForOrder(this.#parts, workload.id, options.signal ?? closing)
     await this.#announce(workload.id, target, options.signal, asksFirst)
+    await onTarget?.(target)
     closing.throwIfAborted()
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
       if (trace !== undefined && view.isAlive(target) && view.supports(target, 'traces'))

@@ -42,6 +42,8 @@ export interface NodeGroup extends AsyncDisposable {
    * workload may start here before that: the group would count it among the lost ones.
    */
   readonly recovered: Promise<void>
+  /** What the earlier process has owned. It is complete with `recovered`. */
+  readonly formerWorkloads: ReadonlySet<WorkloadId>
   /**
    * Checks that `node` is a member. Workloads move only between members, because only members learn who owns a workload.
    *
@@ -112,7 +114,8 @@ export async function openNodeGroup(
     if (waitsForOthers && membersOf(group).length === 0) logger.warn({ cluster, dataDirectory }, WAITS_FOR_OTHERS)
     const growth = { cluster, firstMembers: options.members, logger, signal: closing.signal }
     const noted = directory === undefined || hasGrown ? undefined : noteGrowth(group, { ...growth, directory })
-    const recovered = reportRestart(ownership, place, closing.signal)
+    const formerWorkloads = new Set<WorkloadId>()
+    const recovered = reportRestart(ownership, place, { formerWorkloads, signal: closing.signal })
     recovered.catch(() => undefined)
     const isFirst = directory !== undefined && !hasBegun && options.members.includes(group.id)
     const begun = isFirst ? noteBeginning(recovered, { ...growth, directory }) : undefined
@@ -125,6 +128,7 @@ export async function openNodeGroup(
       group,
       ownership,
       recovered,
+      formerWorkloads,
       requireMember,
       kv,
       async [Symbol.asyncDispose]() {
@@ -168,12 +172,15 @@ function authoritiesOf(tls: GroupPlace['tls']): readonly string[] {
 async function reportRestart(
   ownership: GroupOwnership,
   { clock, logger, survivors, transport }: GroupPlace,
-  signal: AbortSignal,
+  { formerWorkloads, signal }: { readonly formerWorkloads: Set<WorkloadId>; readonly signal: AbortSignal },
 ): Promise<void> {
-  const report = (): Promise<unknown> =>
-    survivors.length === 0
+  const report = async (): Promise<unknown> => {
+    for (const { ended, owner, workload } of await unlessAborted(signal, ownership.grants()))
+      if (owner === transport.self && ended === undefined) formerWorkloads.add(workload)
+    return survivors.length === 0
       ? ownership.endFormerRun({ signal })
       : unlessAborted(signal, endLostWorkloads(transport.self, ownership, survivors))
+  }
   await untilAnswered(report, {
     clock,
     pauseMs: RETRY_MS,

@@ -1,6 +1,6 @@
 import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
-import { checkBoolean, checkBytes, checkInteger, checkString, refuseUnknown } from '@dwcp/base'
+import { checkBoolean, checkBytes, checkInteger, checkString, LinkedAbort, refuseUnknown, SharedAbort } from '@dwcp/base'
 import { type Address, DwcpError, encodeEnding, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions } from '@dwcp/migration'
 import { checkMigrateOptions } from '@dwcp/migration/host'
@@ -76,8 +76,12 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     if (migrator.phase(workload) === undefined) return
     throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, table.status(workload).status)
   }
+  /** Ends the drains that are under way, since an open node would get workloads for as long as they move some away. */
+  let undone = new SharedAbort()
   const setDraining = (isDraining: boolean): void => {
     checkBoolean('isDraining', isDraining)
+    if (!isDraining) undone.abort(new DwcpError('ERR_CORE_CANCELLED', `the drain of ${id} was undone: it takes workloads and copies again`))
+    if (!isDraining) undone = new SharedAbort()
     room.isDraining = isDraining
     if (isDraining) void migrator.dropStandbys('it is draining')
     else durable.current?.keepers?.stopDraining()
@@ -273,17 +277,22 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       refuseUnknown('drain', options, ['only prepare toUntrusted timeoutMs shutdownTimeoutMs signal onProgress'])
       closing.throwIfAborted()
       const all = { ...context, ...parts.runtime, ...parts.fleet }
-      if (options.prepare) return new (await import('./drain.js')).Drain(all, options).prepare()
+      const isShutdown = options.shutdownTimeoutMs !== undefined
+      const undoing = undone.signal
+      using abort = new LinkedAbort(options.signal, isShutdown ? undefined : undoing)
+      const order = { ...options, signal: abort.signal }
+      if (options.prepare) return await new (await import('./drain.js')).Drain(all, order).prepare()
       const wasDraining = room.isDraining
-      if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = true
+      if (isShutdown) room.isHostGoingDown = true
       setDraining(true)
       try {
         const [{ Drain }, { HostShutdown }] = await Promise.all([import('./drain.js'), import('./host-shutdown.js')])
-        const drain = (): Promise<DrainReport> => new Drain(all, options).run()
-        return await (options.shutdownTimeoutMs === undefined ? drain() : new HostShutdown(all, options).run(drain))
+        const drain = (): Promise<DrainReport> => new Drain(all, order).run()
+        return await (isShutdown ? new HostShutdown(all, order).run(drain) : drain())
       } catch (error) {
-        if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = false
-        setDraining(wasDraining)
+        if (isShutdown) room.isHostGoingDown = false
+        // Whatever was ordered since the undo counts.
+        if (!undoing.aborted) setDraining(wasDraining)
         throw error
       }
     },

@@ -1,6 +1,7 @@
 import { checkObject } from '@dwcp/base'
 import type { Principal } from '@dwcp/interface'
 import type { Right } from '../fleet/rights.js'
+import type { JobKind } from '../jobs/job-types.js'
 
 /** The roles of callers from afar. Each may do all that those before it may. */
 export const ROLES = ['viewer', 'caller', 'deployer', 'admin'] as const
@@ -25,6 +26,8 @@ export interface OperationCaller {
   readonly trace?: string | undefined
   /** Cancels the operation. */
   readonly signal?: AbortSignal | undefined
+  /** Whether the `reason` of `signal` says only that the caller has left. The call then ends, and a job goes on. @defaultValue it never does */
+  readonly keepsJob?: ((reason: unknown) => boolean) | undefined
   /**
    * Gets the operation's events. An event that must not be lost waits for the promise that this returns, and the call fails with it.
    * For any other event, a fault is logged.
@@ -60,6 +63,8 @@ export interface OperationDescription {
   readonly isForwarded: boolean
   /** The arguments that nodes of a released version would ignore. */
   readonly newArguments?: readonly string[] | undefined
+  /** Whether it is a job, so that a client may repeat it with the same `key`. */
+  readonly isJob?: boolean | undefined
   /** Whether it only reads, so that a client may repeat it. */
   readonly isRead?: boolean | undefined
   /** Whether its result with `dryRun` is a {@link DryRun}. */
@@ -79,7 +84,7 @@ export interface OperationSchema<T> {
 
 /** The caller of an operation, as its handler sees it. */
 export interface OperationCall extends Pick<OperationCaller, 'principal' | 'tenant' | 'trace' | 'user' | 'role'> {
-  /** Aborts when the caller cancels or disconnects. */
+  /** Aborts when the caller cancels or disconnects. That of a job aborts only when the job is cancelled. */
   readonly signal: AbortSignal
   /** Sends a progress event, which is dropped while the caller does not read. */
   readonly emit: (event: object) => void
@@ -107,6 +112,8 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
   readonly needsOneWorkload?: boolean
   /** Says what the call would destroy, and refuses what `handle` would. With it, the operation has the argument `dryRun`. */
   preview?(args: Args, call: OperationCall): Promise<readonly string[] | Omit<DryRun, 'isDryRun'>>
+  /** Makes each call a job (docs/reference/jobs.md), and adds the argument `key`. Its result must be an object. @defaultValue none is */
+  readonly job?: { readonly kind: JobKind }
   readonly result: OperationSchema<Result>
   /** What it gives to `emit` and `send`, for the types of clients. @defaultValue it sends no events */
   readonly events?: OperationSchema<object>

@@ -32,6 +32,8 @@ import type { NodeFlags } from '../flags/node-flags.js'
 import type { DiskWatch } from '../fleet/disk-watch.js'
 import type { Rights } from '../fleet/rights.js'
 import { noRoom, type Room } from '../fleet/room.js'
+import { lossIn, lossOf } from '../jobs/incidents.js'
+import type { JobBook } from '../jobs/job-book.js'
 import type { Kinds } from '../kinds/kinds.js'
 import { openRelay, type Relay } from '../kinds/machines/driver.js'
 import { type ProgramHooks, withHooks } from '../kinds/programs/hooks.js'
@@ -50,6 +52,7 @@ import { deleteEndedBaselines } from '../workloads/ended-baselines.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
 import type { NodeCounter } from '../workloads/node-counts.js'
 import { openPausedCopies } from '../workloads/paused-copies.js'
+import { LOST_IN_WORDS } from '../workloads/workload-status.js'
 import { WorkloadTable } from '../workloads/workload-table.js'
 import type { NodeGroup } from './node-group.js'
 import type { NodeChange, NodeOptions } from './node-options.js'
@@ -70,6 +73,7 @@ export interface NodeContext {
   readonly survivors: Survivors
   readonly warnings: NodeWarnings
   readonly activity: Activity
+  readonly jobs: JobBook
   readonly diskWatch: DiskWatch
   readonly recoveries: RecoveryNotes
   readonly changes: Broadcast<NodeChange>
@@ -143,6 +147,15 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     warnings: (workload) => hooks.warningsOf?.(workload),
     declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
   })
+  const noteLoss = (workload: WorkloadId): void => {
+    const grant = ownership.known(workload)
+    if (grant?.owner !== id) return
+    const isCopyLost = table.isDurable(workload) && table.find(workload) === undefined && table.status(workload).status === 'lost'
+    if (!isCopyLost && grant.ended === undefined) return
+    const uid = group ? undefined : uids.own(workload, grant.epoch)
+    const loss = isCopyLost ? lossOf(grant, `${workload} is ${LOST_IN_WORDS}`, uid) : lossIn(grant, uid)
+    if (loss !== undefined) context.jobs.noteIncident(loss)
+  }
   const { codec, rateOf, usesPipe } = await openCodec(context)
   const baselines: Runtime['codec'] = {
     forget: async (workloads) =>
@@ -163,6 +176,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       group,
       groupNames: options.group,
       activity: context.activity,
+      jobs: context.jobs,
       standbys: (): Migrator => migrator,
       probeDisks: () => context.diskWatch.syncNow(),
       transport,
@@ -195,6 +209,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       // A source of 3.4.0 announces no uid.
       room.restore(workload.id, uids.withUid(room.needsOf(workload.id), grant.keepers !== undefined || hasDisks(workload.id)))
       context.counter.arrived(workload.id, from)
+      context.jobs.noteArrival(workload.id, from)
       if (grant.keepers === undefined) table.add(asHosted(workload), grant)
     },
     onPhase: (workload, phase) => phases.send({ workload, phase }),
@@ -233,6 +248,10 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     sources,
     progress: new WeakMap<object, MigrationProgress>(),
   }
+  changes.follow((change) => change.kind === 'workload' && noteLoss(change.workload))
+  for (const workload of crashRecovery?.lost ?? []) noteLoss(workload)
+  // A node that closes before it has reached its group has lost nothing yet.
+  group?.recovered.then(() => group.formerWorkloads.forEach(noteLoss)).catch(() => undefined)
   const adopted = settleFormerRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
 
@@ -266,6 +285,7 @@ async function admit(
   const from = principal.nodeId
   if (kinds.find(kind)?.capabilities.trustedOnly) rights.requireTrustedSender(principal, `workloads of the kind ${kind}`)
   rights.require(principal, 'send')
+  context.jobs.requireNotOverruled(workload, from)
   await group?.recovered
   await requireAllowed(context, workload, context.options.id)
   await context.requireNoSecrets(workload, from)

@@ -1,6 +1,6 @@
 import { isAbsolute, join, relative } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { disposable, guarded, makeDirectory, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
+import { disposable, guarded, makeDirectory, Owned, SharedAbort, unlessLate, untilRoom, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type NodeId, silentLogger, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration/host'
 import { createReputation } from '@dwcp/security/reputation'
@@ -20,6 +20,7 @@ import { Room } from '../fleet/room.js'
 import { watchSplits } from '../fleet/split-watch.js'
 import { watchStarvation } from '../fleet/starvation-watch.js'
 import { whyUnreachable } from '../fleet/why-unreachable.js'
+import { JobBook } from '../jobs/job-book.js'
 import { LocalDisks } from '../kinds/machines/local-disks.js'
 import { checkEffectOptions, runEffects } from '../kinds/programs/calls/run-effects.js'
 import { ShardRouter } from '../kinds/programs/calls/shard-router.js'
@@ -53,6 +54,9 @@ import { watchWarnings } from './node-warnings.js'
 import { RecoveryNotes } from './recovery-notes.js'
 import { openRuntime, type Runtime } from './runtime.js'
 import { Survivors } from './survivors.js'
+
+/** How long a closing node waits for the records of its last jobs. */
+const JOBS_END_MS = 1000
 
 /**
  * Starts a node: opens its journal, listens, and records the end of what an earlier process of this node ran. What only a peer knows
@@ -199,10 +203,26 @@ async function openParts(
   if (group) own(shareMemberAddresses(group.group, network, { clock, logger }))
 
   const shares = { activity, flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
-  const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, diskWatch, recoveries, ...shares }
+  const jobs = new JobBook({ self: id, clock, logger, isUntrusted: (peer) => peer !== id && domains.isUntrusted(peer) })
+  const context = {
+    options,
+    network,
+    domains,
+    group,
+    jobs,
+    kinds,
+    rights,
+    room,
+    rules,
+    survivors,
+    warnings,
+    diskWatch,
+    recoveries,
+    ...shares,
+  }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
-  const opened: { runtime?: Runtime } = {}
+  const opened: { runtime?: Runtime; jobs?: { idle(): Promise<void> } } = {}
   const isMigrating = (): boolean => opened.runtime?.migrator.isBusy() === true
   const hasContacts = contacts().length + formerContacts.length > 0 || group !== undefined
   const membership = startGossip({ ...gossip, network, isCatchingUp, hasContacts, isMigrating, metadata: metadataOf(context), own })
@@ -226,6 +246,9 @@ async function openParts(
     }),
   )
 
+  own(jobs.open(shared.system.ownedMap('jobs'), shared.state))
+  // A move that is settled while the node closes still records its end.
+  own({ [Symbol.asyncDispose]: async () => opened.jobs && unlessLate(clock, JOBS_END_MS, opened.jobs.idle()) })
   const runtime = own(await openRuntime(context, journal, hooks))
   opened.runtime = runtime
   const published = shared.system.ownedMap('fleet')
@@ -253,6 +276,7 @@ async function openParts(
     state: shared.state,
     close: () => close(),
   })
+  opened.jobs = operations.openJobs()
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),

@@ -7,11 +7,13 @@ import {
   disposable,
   guarded,
   isRecord,
+  onAbort,
   refuseUnknown,
   withoutUndefined,
 } from '@dwcp/base'
 import { DwcpError, type Principal } from '@dwcp/interface'
 import * as v from 'valibot'
+import { JobTicketSchema } from '../jobs/job-types.js'
 import { Name } from '../links/message-parser.js'
 import {
   type AddedOperation,
@@ -26,18 +28,33 @@ import {
 import { callAsTenant, specNameError } from '../rulebook.js'
 import { checkArguments } from './check-arguments.js'
 import { openControl } from './control-adapter.js'
-import { isDryRun, withDryRun } from './entry/dry-run.js'
+import { isDryRun } from './entry/dry-run.js'
 import { forwardOrHandle, handleAsOwner } from './entry/forwarding.js'
-import { type Operation, type OperationContext, type OperationParts, operationError, parseArguments } from './entry/operation.js'
+import {
+  type Carrier,
+  completed,
+  type Operation,
+  type OperationContext,
+  type OperationParts,
+  operationError,
+  parseArguments,
+} from './entry/operation.js'
+import { JobRunner, runnerOf } from './jobs/job-runner.js'
 import { OPERATIONS, PEER_CALLS } from './table.js'
 
 const CHANNEL = tracingChannel<OperationTrace>('dwcp:operation')
 const Origin = v.object({ tenant: v.optional(Name), trace: v.optional(Name) })
 const Subject = v.object({ workload: v.string() })
 const OnBehalfOf = v.object({ nodeId: Name, roles: v.array(Name), domain: v.picklist(['trusted', 'untrusted']) })
-const PeerRequest = v.object({ kind: Name, ...Origin.entries, onBehalfOf: v.optional(OnBehalfOf), isStrict: v.optional(v.boolean()) })
+const PeerRequest = v.object({
+  kind: Name,
+  ...Origin.entries,
+  onBehalfOf: v.optional(OnBehalfOf),
+  isStrict: v.optional(v.boolean()),
+  job: v.optional(JobTicketSchema),
+})
 
-const CALLER = 'principal user role tenant trace signal onEvent onWarning isStrict query'
+const CALLER = 'principal user role tenant trace signal keepsJob onEvent onWarning isStrict query'
 /** These arguments only name things. All others may hold a secret or a payload. */
 const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
 
@@ -75,6 +92,7 @@ export class Dispatcher implements NodeOperations {
         result,
         events,
         newArguments,
+        isJob: entry.job !== undefined,
         isRead: entry.isRead ?? right === 'view',
         hasPreview: entry.preview !== undefined,
       }
@@ -90,23 +108,29 @@ export class Dispatcher implements NodeOperations {
     if (entry === undefined)
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
     const origin = withoutUndefined({ ...parseArguments(Origin, caller), onBehalfOf: caller.principal })
-    return this.#run({ name, entry, args, caller }, async (parsed, context) => {
-      const carryOut = async (): Promise<unknown> => {
-        if (entry.right !== 'request') await context.fleet.news.refresh()
-        if (entry.needsOneWorkload && v.is(Subject, parsed)) await requireOneWorkload(parsed.workload, context)
-        return forwardOrHandle(entry, parsed, { ...context, origin })
-      }
-      // A tenant must not learn where a foreign workload is, or whether it exists.
-      const isConfined = entry.forwarding !== undefined && caller.role !== undefined
-      const result = isConfined ? callAsTenant(caller.tenant, v.parse(Subject, parsed).workload, carryOut) : carryOut()
-      const audited = this.#listeners.size === 0 ? undefined : auditedArguments(entry, parsed)
-      if (audited === undefined) return result
-      const outcome = await result.then(
-        (value) => refusalIn(audited, entry.refusedIn?.(value)),
-        (error: unknown) => ({ error }),
-      )
-      await Promise.all([...this.#listeners].map((listener) => listener({ operation: name, args: audited, caller, ...outcome })))
-      return result
+    return this.#run({ name, entry, args, caller }, async (given, context) => {
+      const { args: parsed, key } = splitKey(entry, given)
+      // A tenant must not learn where a foreign workload is, or whether it exists, and must leave no job about one.
+      const isConfined = (entry.forwarding ?? entry.job) !== undefined && caller.role !== undefined && v.is(Subject, parsed)
+      const confined = (work: () => Promise<unknown>): Promise<unknown> =>
+        isConfined ? callAsTenant(caller.tenant, parsed.workload, work) : work()
+      const carryOut = (own: OperationContext<object>, carrier?: Carrier): Promise<unknown> =>
+        this.#audit({ name, entry, args: parsed, caller }, () =>
+          confined(async () => {
+            if (entry.right !== 'request') await own.fleet.news.refresh()
+            if (entry.needsOneWorkload && v.is(Subject, parsed)) await requireOneWorkload(parsed.workload, own)
+            return forwardOrHandle(entry, parsed, { ...own, origin }, carrier)
+          }),
+        )
+      if (entry.job === undefined || isDryRun(parsed)) return carryOut(context)
+      const cancel = new AbortController()
+      const left = new AbortController()
+      const { emit, signal } = context
+      using _aborts = onAbort(signal, () => (caller.keepsJob?.(signal.reason) ? left : cancel).abort(signal.reason))
+      const own = { ...context, signal: cancel.signal, emit: (event: object): void => void (left.signal.aborted || emit(event)) }
+      const jobs = runnerOf(context)
+      const order = { operation: name, kind: entry.job.kind, args: Object(parsed), named: namedArguments(entry, parsed), key }
+      return await jobs.order(jobs.ticketFor(order, context), own, left.signal, (carrier) => carryOut(own, carrier))
     })
   }
 
@@ -116,7 +140,7 @@ export class Dispatcher implements NodeOperations {
       if (this.#table.has(name)) throw new RangeError(`there is an operation "${name}" already`)
       if (!isOperation(entry))
         throw new TypeError(`the operation "${name}" needs valibot schemas as args and result, and a function as handle`)
-      return [name, withDryRun(entry)] as const
+      return [name, completed(entry)] as const
     })
     for (const [name, entry] of entries) this.#table.set(name, entry)
     return disposable(() => {
@@ -132,7 +156,7 @@ export class Dispatcher implements NodeOperations {
 
   /** Answers another node. Such a call is never forwarded, so it cannot go round in a circle or gain this node's rights. */
   async answer(principal: Principal, request: unknown, signal: AbortSignal, onEvent?: (event: object) => void): Promise<unknown> {
-    const { kind, onBehalfOf, ...origin } = parseArguments(PeerRequest, request)
+    const { job, kind, onBehalfOf, ...origin } = parseArguments(PeerRequest, request)
     const called = PEER_CALLS.get(kind)
     if (called === undefined) throw operationError(`this node does not know the call "${kind}"`)
     // The sender only claims this principal, so it can take a right away and never give one.
@@ -140,14 +164,37 @@ export class Dispatcher implements NodeOperations {
     const isArgument = ([name]: [string, unknown]): boolean => !Object.hasOwn(PeerRequest.entries, name)
     const args = origin.isStrict ? Object.fromEntries(Object.entries(request ?? {}).filter(isArgument)) : request
     // A newer node may send more than this one knows. It sets `isStrict` where that matters.
-    return this.#run({ ...called, args, caller: { ...origin, principal, signal, onEvent }, isUnchecked: !origin.isStrict }, (...call) =>
-      handleAsOwner(called.entry, ...call),
+    return this.#run(
+      { ...called, args, caller: { ...origin, principal, signal, onEvent }, isUnchecked: !origin.isStrict },
+      (parsed, context) => {
+        const work = (own: OperationContext<object>): Promise<unknown> =>
+          handleAsOwner(called.entry, splitKey(called.entry, parsed).args, own)
+        return job === undefined || called.entry.job === undefined ? work(context) : runnerOf(context).answer(job, work, context)
+      },
     )
+  }
+
+  /** Takes jobs from now on, and ends those that an earlier process has left. */
+  openJobs(): Pick<JobRunner, 'idle'> {
+    return new JobRunner(this.#parts(), (name) => this.#table.get(name))
   }
 
   /** Lets the command `dwcp` call the operations. */
   listen(directory: string): Promise<AsyncDisposable> {
     return openControl(directory, this)
+  }
+
+  /** Tells the listeners how a change has ended, also if its caller has left by then. */
+  async #audit({ args, caller, entry, name }: Call, carryOut: () => Promise<unknown>): Promise<unknown> {
+    const result = carryOut()
+    if (this.#listeners.size === 0 || !isChange(entry, args)) return result
+    const audited = namedArguments(entry, args)
+    const outcome = await result.then(
+      (value) => refusalIn(audited, entry.refusedIn?.(value)),
+      (error: unknown) => ({ error }),
+    )
+    await Promise.all([...this.#listeners].map((listener) => listener({ operation: name, args: audited, caller, ...outcome })))
+    return result
   }
 
   #run({ name, entry, args, caller, isUnchecked }: Call, carryOut: Operation['handle']): Promise<unknown> {
@@ -163,6 +210,7 @@ export class Dispatcher implements NodeOperations {
       user,
       role,
       signal,
+      note: async () => undefined,
       isFollowed: onEvent !== undefined,
       emit: (event) => guarded(logger, 'onEvent', onEvent)(event, { isDroppable: true }),
       send: async (event) => void (await onEvent?.(event, { isDroppable: false })),
@@ -201,12 +249,19 @@ function isOperation(entry: unknown): entry is Operation {
   )
 }
 
-/** Undefined if the call changes nothing. */
-function auditedArguments(entry: Operation, args: unknown): OperationChange['args'] | undefined {
-  const { audited = AUDITED, right, isChange = right !== 'view' && right !== 'request' } = entry
-  if (isDryRun(args) || !(typeof isChange === 'function' ? isChange(args) : isChange)) return undefined
-  return Object.fromEntries(Object.entries(args ?? {}).filter(([name]) => audited.includes(name)))
+/** The key of a job is the dispatcher's, and no handler gets it. */
+function splitKey({ job }: Operation, given: unknown): { readonly args: unknown; readonly key?: string } {
+  if (job === undefined || !isRecord(given)) return { args: given }
+  const { key, ...args } = given
+  return { args, ...(typeof key === 'string' && { key }) }
 }
+
+function isChange({ right, isChange: given = right !== 'view' && right !== 'request' }: Operation, args: unknown): boolean {
+  return !isDryRun(args) && (typeof given === 'function' ? given(args) : given)
+}
+
+const namedArguments = ({ audited = AUDITED }: Operation, args: unknown): OperationChange['args'] =>
+  Object.fromEntries(Object.entries(args ?? {}).filter(([name]) => audited.includes(name)))
 
 function refusalIn(args: OperationChange['args'], refused: readonly string[] | undefined): Partial<OperationChange> {
   return refused === undefined ? {} : { args: { ...args, refused }, error: operationError(`it has refused ${refused.join(', ')}`) }

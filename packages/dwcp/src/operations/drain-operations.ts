@@ -3,7 +3,7 @@ import { DwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetRequest } from '../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../limits.js'
-import { ADMINISTER, type OperationContext, type Operations, operation } from './entry/operation.js'
+import { ADMINISTER, type Carrier, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { throttle } from './entry/throttle.js'
 
@@ -23,23 +23,26 @@ export const DRAIN_OPERATIONS: Operations = {
     args: v.object({ ...Options.entries, node: v.optional(Text) }),
     result: Report,
     events: Progress,
-    async handle({ node, ...options }, context) {
-      if (node === undefined || node === context.node.id) return drain(options, context)
-      const onEvent = context.isFollowed ? context.emit : undefined
-      const report = await passOn(node, { kind: 'drain', ...withoutUndefined(options) }, context, onEvent)
-      return v.parse(v.looseObject({}), report)
+    job: {
+      kind: 'drain',
+      route: ({ node, ...options }, context, { here, there }) =>
+        node === undefined || node === context.node.id
+          ? here((own) => drain(options, own))
+          : passOn(node, { kind: 'drain', ...withoutUndefined(options) }, context, there),
     },
+    handle: ({ node: _self, ...options }, context) => drain(options, context),
   }),
 
   undrain: operation({
-    summary: 'Lets this node take workloads and copies again, or another `node` of its Raft group. Its prepared moves end.',
+    summary:
+      'Lets this node take workloads and copies again, or another `node` of its Raft group. A drain that is under way is cancelled, and prepared moves end.',
     ...ADMINISTER,
     newArguments: ['node'],
     args: v.object({ node: v.optional(Text) }),
     result: NoResult,
     async handle({ node }, context) {
       if (node === undefined || node === context.node.id) await undrain(context)
-      else await passOn(node, { kind: 'undrain' }, context)
+      else await passOn(node, { kind: 'undrain' }, context, (...call) => context.fleet.calls.call(...call, context.signal))
       return null
     },
   }),
@@ -50,6 +53,7 @@ export const DRAIN_PEER_OPERATIONS: Operations = {
     summary: 'Drains this node for another member of its Raft group.',
     right: 'deploy',
     args: Options,
+    job: { kind: 'drain' },
     result: Report,
     events: Progress,
     async handle(options, context) {
@@ -75,7 +79,7 @@ function drain(options: v.InferOutput<typeof Options>, { emit, node, signal }: O
   return node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved, prepared = moved }) => prepared.length) })
 }
 
-async function undrain({ context: { clock, rules }, node, runtime, signal }: OperationContext): Promise<void> {
+async function undrain({ context: { clock, room, rules }, node, runtime, signal }: OperationContext): Promise<void> {
   // A node that has restarted without a majority knows no specs, and obeys none.
   await unlessLate(clock, SPECS_WAIT_MS, rules.refresh('', signal))
   signal.throwIfAborted()
@@ -83,12 +87,16 @@ async function undrain({ context: { clock, rules }, node, runtime, signal }: Ope
     throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${node.id} drains it: take "drain" out of that spec, and apply it`, {
       details: { node: node.id, reason: 'declared' },
     })
+  if (room.isHostGoingDown)
+    throw new DwcpError('ERR_CORE_OPERATION', `the host of ${node.id} is shutting down, so its drain cannot be undone`, {
+      details: { node: node.id, reason: 'shutting-down' },
+    })
   node.fleet.setDraining(false)
   runtime.standbys.end(undefined, 'the drain was undone')
 }
 
-async function passOn(node: NodeId, request: FleetRequest, context: OperationContext, onEvent?: (event: object) => void): Promise<unknown> {
-  const { calls, scheduler, view } = context.fleet
+async function passOn(node: NodeId, request: FleetRequest, context: OperationContext, there: Carrier['there']): Promise<unknown> {
+  const { scheduler, view } = context.fleet
   if (view.member(node) === undefined) throw scheduler.unknownNode(node)
   requireRaft(node, context)
   const isPreparation = 'prepare' in request && request.prepare
@@ -96,7 +104,7 @@ async function passOn(node: NodeId, request: FleetRequest, context: OperationCon
     const message = `the older version of ${node} takes no "${isPreparation ? 'prepare' : request.kind}" from other nodes: upgrade it, or run the command there`
     throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node } })
   }
-  const result = await calls.call(node, request, context.signal, onEvent)
+  const result = await there(node, request)
   // The caller's next command should find the change here.
   if (!isPreparation) await view.until(() => view.member(node)?.isDraining === (request.kind === 'drain'), NEWS_WAIT_MS)
   return result

@@ -7,6 +7,7 @@ import { checkDeparture, requireKnown, snapshotEffects } from './departure-check
 import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
+import { bury } from './jobs/bury.js'
 import { isLinked, linkLive } from './links-on-demand.js'
 import { type Fate, fatesOf, keepNewestCopies, surveyMembers } from './member-survey.js'
 
@@ -118,7 +119,7 @@ export const GROUP_OPERATIONS: Operations = {
       await checkBurial(name, force, context)
       // The end of a workload would delete a copy that is no longer listed, although that is the only one left.
       if (force) await keepNewestCopies(await staleCopiesWithout(name, context), context)
-      await context.node.ownership.declareNodeDead(name, { signal: context.signal })
+      await bury(name, context)
       return null
     },
   }),

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, encodeEnding, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'
@@ -7,11 +7,11 @@ import { isLaterShard } from '../kinds/programs/calls/shards.js'
 import { loadProgram, loadStored, requireOwnCaller } from '../kinds/programs/operations/program-file.js'
 import { tryUpgrade } from '../kinds/programs/operations/upgrade-operations.js'
 import { withSettings } from '../kinds/programs/settings/module-settings.js'
-import { requireMove, unknownScheme } from '../scheduling/migration-targets.js'
+import { requireMove } from '../scheduling/migration-targets.js'
 import { forEachWorkload } from './entry/each-workload.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Base64, Count, Described, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './entry/schemas.js'
-import { throttle } from './entry/throttle.js'
+import { MOVE_JOB, move } from './jobs/move.js'
 import { lastCopyOf, lostOf } from './last-copies.js'
 
 /** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
@@ -33,13 +33,21 @@ export const OWNER_OPERATIONS: Operations = {
     summary:
       'Moves a workload to a node of the fleet, to `auto`, or to another cluster as `cluster:NAME`. With `prepare` it only gives that node a standby of a machine, so that the later move only switches over. Events tell the progress within the fleet.',
     ...DEPLOY,
-    args: v.object({ ...Subject, to: Text, downtimeMs: v.optional(Amount), exceedDowntime: Flag, prepare: Flag }),
-    newArguments: ['prepare'],
+    args: v.object({
+      ...Subject,
+      to: Text,
+      downtimeMs: v.optional(Amount),
+      maxRounds: v.optional(Count),
+      exceedDowntime: Flag,
+      prepare: Flag,
+    }),
+    newArguments: ['maxRounds', 'prepare'],
+    job: MOVE_JOB,
     result: ReportSchema,
     events: Described('MigrationProgress'),
     forwarding: {
       isForOff: true,
-      async request({ workload, to, prepare: _new, ...options }, _context, owner) {
+      async request({ workload, to, maxRounds: _alsoNew, prepare: _new, ...options }, _context, owner) {
         requireMove(workload, owner, to)
         return { kind: 'migrate', workload, to, ...withoutUndefined(options) }
       },
@@ -48,25 +56,7 @@ export const OWNER_OPERATIONS: Operations = {
           ? view.holders(workload).some((one) => one.standby?.endsMs === standby.endsMs)
           : !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
     },
-    async handle({ workload, to, prepare, epoch: _checked, ...options }, { emit, fleet: { scheduler, targets, view }, node, signal }) {
-      requireMove(workload, node.id, to)
-      const order = { ...withoutUndefined(options), signal }
-      if (prepare && to.includes(':'))
-        throw new DwcpError('ERR_CORE_UNSUPPORTED', `a move can be prepared only to a node of the fleet, and "${to}" names none`)
-      const leaving = targets.migrate(workload, to, order)
-      if (leaving !== undefined) return leaving
-      // Only names are accepted, so that no other node can make this one dial an address of its choice.
-      if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw unknownScheme(node.id, to) ?? scheduler.unknownNode(to)
-      try {
-        return v.parse(
-          ReportSchema,
-          await node.migrate(workload, to, { ...order, ...(prepare && { prepare }), onProgress: throttle(emit, ({ phase }) => phase) }),
-        )
-      } catch (error) {
-        if (to !== 'auto' || prepare || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
-        return targets.overflow(workload, order, error)
-      }
-    },
+    handle: (order, context) => move(order, context, 'clusters'),
   }),
 
   revive: operation({

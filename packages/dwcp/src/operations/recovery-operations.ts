@@ -7,6 +7,7 @@ import { requireKnown, type SoleSnapshots, snapshotEffects, snapshotsOnlyOn } fr
 import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { NoArguments, Text } from './entry/schemas.js'
 import { changeMembers } from './group-operations.js'
+import { bury } from './jobs/bury.js'
 import {
   doubtCopiesOn,
   type Fate,
@@ -266,7 +267,7 @@ async function recoverHere(
   if (add.length > 0) await changeMembers({ add, learn: [], remove: [] }, {}, context)
   for (const one of newcomers) await doubt(one)
   // This comes last, since it ends workloads, and so frees their names.
-  for (const name of lost) await node.ownership.declareNodeDead(name, { signal: context.signal })
+  for (const name of lost) await bury(name, context)
   await recoveries.write(note)
   return survey
 }

@@ -3,7 +3,7 @@ import { IMAGE_OPERATIONS } from '../kinds/machines/operations/image-operations.
 import { IMAGE_PEER_OPERATIONS, IMAGE_UPGRADE_OPERATIONS } from '../kinds/machines/operations/image-upgrades.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS } from '../kinds/machines/operations/off-operations.js'
 import { ORDER_OPERATIONS } from '../kinds/machines/operations/order-operations.js'
-import { SNAPSHOT_OPERATIONS } from '../kinds/machines/operations/snapshot-operations.js'
+import { SNAPSHOT_JOBS, SNAPSHOT_OPERATIONS } from '../kinds/machines/operations/snapshot-operations.js'
 import { SNAPSHOT_PEER_OPERATIONS } from '../kinds/machines/operations/snapshot-steps.js'
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from '../kinds/programs/operations/env-operations.js'
 import { OBJECT_OPERATIONS } from '../kinds/programs/operations/object-operations.js'
@@ -15,6 +15,7 @@ import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS, GROUP_PEER_OPERATIONS } from './group-operations.js'
+import { JOB_OPERATIONS, JOB_PEER_OPERATIONS } from './jobs/job-operations.js'
 import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
 import { LOSS_OPERATIONS } from './loss-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
@@ -33,6 +34,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...WORKLOAD_OPERATIONS,
     ...DRAIN_OPERATIONS,
     ...UPLOAD_OPERATIONS,
+    ...JOB_OPERATIONS,
     ...IMAGE_OPERATIONS,
     ...IMAGE_UPGRADE_OPERATIONS,
     ...OWNER_OPERATIONS,
@@ -70,10 +72,11 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
     ...LOG_PEER_OPERATIONS,
     ...COPY_PEER_OPERATIONS,
     ...DRAIN_PEER_OPERATIONS,
+    ...JOB_PEER_OPERATIONS,
     ...GROUP_PEER_OPERATIONS,
     ...RECOVERY_PEER_OPERATIONS,
   }).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),
-  ...Object.entries({ ...OWNER_OPERATIONS, ...REVERT_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
+  ...Object.entries({ ...OWNER_OPERATIONS, ...REVERT_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS, ...SNAPSHOT_JOBS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),
   ...Object.entries({ ...ORDER_OPERATIONS, ...EXEC_PEER_OPERATIONS }).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),

@@ -11,6 +11,7 @@ import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placeme
 import { throttle } from './entry/throttle.js'
 import { Digest, gatherUpload } from './entry/uploads.js'
 import { certificateEndOf, HEALTH_FIELDS, hasUserKey, healthOf } from './health.js'
+import { MOVE_JOB, move } from './jobs/move.js'
 
 /** How far the forecast of each link looks ahead. */
 const FORECAST_MS = 10_000
@@ -154,18 +155,10 @@ export const WORKLOAD_OPERATIONS: Operations = {
     }),
     newArguments: ['prepare'],
     expects: 'here',
+    job: MOVE_JOB,
     result: Described('NodeMigrationReport'),
     events: Described('MigrationProgress'),
-    async handle({ workload, to, ...options }, { emit, fleet, node, signal }) {
-      const report = await node.migrate(workload, to.includes(':') ? parseAddress(to) : to, {
-        ...withoutUndefined(options),
-        signal,
-        onProgress: throttle(emit, ({ phase }) => phase),
-      })
-      // The next command looks for the workload in this node's view of the fleet.
-      if (!report.isOff && !options.prepare) await fleet.scheduler.awaitNews(workload, report.to)
-      return report
-    },
+    handle: (order, context) => move(order, context, 'addresses'),
   }),
 
   'carry-libvirt': operation({

@@ -13,6 +13,8 @@ import { RETRY_MS } from '../limits.js'
 import type { PausedCopies } from './paused-copies.js'
 
 export interface CrashRecovery extends Disposable {
+  /** The workloads that were recorded as lost at once. */
+  readonly lost: readonly WorkloadId[]
   /** Asks peers in the background for what only they know, until they answer. `isAdopted` says whether a survivor runs on here. */
   settle(copies: PausedCopies, isAdopted: (workload: WorkloadId) => Promise<boolean>): void
   /** Resolves when nothing is open for that name any more, or when peers have been asked for a while. */
@@ -67,13 +69,15 @@ export async function recoverFromCrash(parts: {
   }
 
   const open: OwnershipRecord[] = []
+  const lost: WorkloadId[] = []
   const settling = new Map<WorkloadId, Promise<void>>()
   for (const record of journal.records()) {
     if (ownership.known(record.workload)?.keepers !== undefined) continue
     if (record.state === 'offered' || previousOwner(record) !== undefined || survivors.includes(record.workload)) open.push(record)
-    else await endIfHeld(record)
+    else if (record.state === 'held') await endIfHeld(record).then(() => lost.push(record.workload))
   }
   return {
+    lost,
     settle(copies, isAdopted) {
       for (const record of open) {
         const { workload } = record

@@ -178,7 +178,9 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
       async call(args, given) {
         const callers = operation.tenants === 'confined' ? rolesFor(held, operation.role ?? 'admin', args) : [held[0]]
         const ask = (caller: ApiCaller): Promise<unknown> =>
-          inRole(caller, () => node.operations.call(name, args, { ...given, ...caller, isStrict, query, trace: traceOf(request) }))
+          inRole(caller, () =>
+            node.operations.call(name, args, { ...given, ...caller, keepsJob: () => true, isStrict, query, trace: traceOf(request) }),
+          )
         const result = joinAnswers(await Promise.all(callers.map(ask)))
         return name === 'whoami' && isRecord(result) ? { ...result, tenantRoles } : result
       },

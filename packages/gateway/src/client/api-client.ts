@@ -1,6 +1,6 @@
 // This file runs in browsers too, so it uses only what they have.
 import type { Operations, PreviewedOperation, WorkloadCalls } from '@dwcp/client'
-import { callOperation, openApi, workloadCalls } from '@dwcp/client/transport'
+import { callOperation, noAnswer, openApi, resumingJobs, workloadCalls } from '@dwcp/client/transport'
 import type { DryRun } from '@dwcp/core'
 import { isDwcpError, olderMessages } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
@@ -66,13 +66,24 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
     throw new TypeError('give a URL as text, and an object of options')
   const failure = (message: string, cause: unknown): Error =>
     isDwcpError(cause) ? cause : gatewayError('ERR_GATEWAY_UNREACHABLE', message, cause)
-  const api = openApi([url], { token: options.token, probes: false, failure })
+  const access = { token: options.token, probes: false }
+  // A job needs to know whether its call may have arrived.
+  const api = openApi([url], { ...access, failure: noAnswer })
+  const isLost = (error: unknown): error is Error =>
+    isDwcpError(error, 'ERR_CLIENT_UNREACHABLE') || isDwcpError(error, 'ERR_CLIENT_OUTCOME_UNKNOWN')
   return {
-    ...workloadCalls(api),
-    async call(operation: string, args: object, given: ApiCallOptions = {}) {
-      const { name, refusal } = callNameOf(operation, args ?? {})
-      return callOperation(api, refusal ? name : encodeURIComponent(name), JSON.stringify(args ?? {}), given).catch((error: unknown) =>
-        Promise.reject((isUnknownRoute(error) && refusal) || error),
+    ...workloadCalls(openApi([url], { ...access, failure })),
+    async call(operation: string, args: object, given: ApiCallOptions = {}): Promise<ReturnType<typeof JSON.parse>> {
+      const send = resumingJobs((called, json, { signal }) => {
+        const { name, refusal } = callNameOf(called, JSON.parse(json))
+        const listeners = called === operation && given
+        return callOperation(api, refusal ? name : encodeURIComponent(name), json, { ...listeners, signal }).catch((error: unknown) =>
+          Promise.reject((isUnknownRoute(error) && refusal) || error),
+        )
+      })
+      const { signal = new AbortController().signal } = given
+      return send(operation, JSON.stringify(args ?? {}), { signal, onEvent: undefined, isRead: false }).catch((error: unknown) =>
+        Promise.reject(isLost(error) ? failure(error.message, error.cause) : error),
       )
     },
   }

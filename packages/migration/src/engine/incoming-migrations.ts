@@ -135,8 +135,9 @@ export class IncomingMigrations {
   }
 
   /** Cancels the migrations whose workloads this node does not own yet. */
-  cancel(reason: unknown): void {
-    for (const each of [...this.#incoming.values(), ...this.#preparing.values()]) each.cancel(reason)
+  cancel(reason: unknown, only?: { readonly workload: WorkloadId; readonly from: NodeId }): void {
+    for (const [workload, each] of [...this.#incoming, ...this.#preparing])
+      if (only === undefined || (only.workload === workload && only.from === each.from)) each.cancel(reason)
   }
 
   /** Cancels what can still be cancelled. Resolves when all sources know the outcome, or when they had time to ask for it. */
@@ -243,7 +244,7 @@ export class IncomingMigrations {
         retryable: true,
       })
     if (this.#incoming.has(workload) || this.#preparing.has(workload))
-      throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is already arriving here`)
+      throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is already arriving here`, { retryable: true })
     const alike = [...this.#incoming.values(), ...this.#preparing.values()].filter((each) => each.isStandby === isStandby).length
     if (isStandby && alike >= limits.maxStandbys)
       throw new DwcpError('ERR_MIGRATION_BUSY', `${self} keeps ${limits.maxStandbys} standbys already`, { retryable: true })

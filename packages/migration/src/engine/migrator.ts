@@ -124,8 +124,8 @@ export interface Migrator extends AsyncDisposable {
    * is none.
    */
   arrival(workload: WorkloadId): Promise<void> | undefined
-  /** Cancels the incoming migrations that have not reached their switchover. Their workloads go on running on their sources. */
-  cancelArrivals(reason: unknown): void
+  /** Cancels the incoming migrations, or `only` one, that have not reached their switchover. Their workloads go on running on their sources. */
+  cancelArrivals(reason: unknown, only?: { readonly workload: WorkloadId; readonly from: NodeId }): void
   /**
    * Asks the node that got a workload from this one where the workload is now, or why it has ended.
    * @throws `ERR_MIGRATION_UNANSWERED`, or `ERR_MIGRATION_REFUSED` if that node cannot say.
@@ -198,6 +198,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const requireIdle = (workload: WorkloadId): void => {
     if (!outgoing.has(workload)) return
     throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is already migrating; wait until that migration has ended`, {
+      retryable: true,
       details: { workload },
     })
   }
@@ -260,6 +261,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
       requireIdle(id)
       if (prefetches.has(id))
         throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${id} is being prefetched already; wait until that has ended`, {
+          retryable: true,
           details: { workload: id },
         })
       using abort = new LinkedAbort(prefetchOptions.signal, closing.signal)
@@ -311,7 +313,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     arriving: () => incoming.workloads(),
     isBusy: () => outgoing.size > 0 || incoming.isBusy,
     arrival: (workload) => incoming.finished(workload),
-    cancelArrivals: (reason) => incoming.cancel(reason),
+    cancelArrivals: (reason, only) => incoming.cancel(reason, only),
     whereabouts: (given) => askWhereabouts(context, given),
     close,
     [Symbol.asyncDispose]: close,

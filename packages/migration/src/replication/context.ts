@@ -79,6 +79,8 @@ export interface KeepersOptions {
   readonly onWaiting?: (workload: WorkloadId, reason: string | undefined) => void
   /** Called before `resume` if the other keepers were asked, and none has a newer copy. So none has any, unless this node has one. */
   readonly onCompared?: (workload: WorkloadId, hasCopy: boolean) => void
+  /** Called before `resume` if this node has taken the workload over from another. */
+  readonly onFailover?: (grant: Grant, from: NodeId) => void
   /** Called when {@link Keepers.status} has changed. */
   readonly onChange: (workload: WorkloadId) => void
 }

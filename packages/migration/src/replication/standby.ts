@@ -364,6 +364,7 @@ export class Standby {
     if ((needsOther || (!this.#isProven && !stored?.isRunning)) && !(await this.#isNewest(grant, stored))) return
     this.formerOwner = owner === transport.self ? undefined : owner
     if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'the workload fails over to this node')
+    if (this.formerOwner !== undefined) this.#options.onFailover?.(grant, owner)
     try {
       invariant(grant.epoch > epoch && grant.owner === transport.self, 'a workload is resumed only in a new epoch of this node')
       // A keeper may have been buried meanwhile.

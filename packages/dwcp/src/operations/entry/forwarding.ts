@@ -6,7 +6,7 @@ import { NEWS_WAIT_MS } from '../../limits.js'
 import { deriveStatus, LOST_IN_WORDS, statusInWords, type WorkloadStatus } from '../../workloads/workload-status.js'
 import { DryRunSchema, isDryRun } from './dry-run.js'
 import { EXPECTATIONS, expectationsFor, withoutExpectations } from './expectations.js'
-import { type Operation, type OperationContext, operationError } from './operation.js'
+import { type Carrier, type Operation, type OperationContext, operationError } from './operation.js'
 
 const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch), ...EXPECTATIONS })
 
@@ -20,14 +20,25 @@ export async function handleAsOwner(entry: Operation, args: unknown, context: Op
   })
 }
 
+/** Carries out an order that is no job. */
+const plainCarrier = ({ events }: Operation, context: OperationContext<object>): Carrier => ({
+  here: (work) => work(context),
+  there(node, request) {
+    const { emit, fleet, isFollowed, signal } = context
+    return fleet.calls.call(node, request, signal, isFollowed && events && fleet.view.supports(node, 'followed-calls') ? emit : undefined)
+  },
+})
+
 /** Carries an operation out here, or has the owner of its workload do it. */
 export async function forwardOrHandle(
   entry: Operation,
   args: unknown,
   { origin, ...context }: OperationContext<object> & { readonly origin: Origin },
+  carrier: Carrier = plainCarrier(entry, context),
 ): Promise<unknown> {
   const { forwarding } = entry
-  if (forwarding === undefined) return entry.handle(args, context)
+  const job = isDryRun(args) ? undefined : entry.job
+  if (forwarding === undefined) return job?.route?.(args, context, carrier) ?? carrier.here((own) => entry.handle(args, own))
   const { fleet, node, signal } = context
   context.context.closing.throwIfAborted()
   const { epoch, ...expected } = v.parse(Subject, args)
@@ -38,7 +49,7 @@ export async function forwardOrHandle(
       : ((await forwarding.inPlaceOfOwner?.(workload, context)) ??
         (await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))))
   let result: unknown
-  if (owner === node.id) result = await handleAsOwner(entry, args, context)
+  if (owner === node.id) result = await carrier.here((own) => handleAsOwner(entry, args, own))
   else {
     const order = withoutExpectations(args)
     const request = await forwarding.request(order, context, owner)
@@ -47,9 +58,7 @@ export async function forwardOrHandle(
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
     const added = { ...newArgumentsFor(owner, entry, order, context), ...(await expectationsFor(owner, expected, context)) }
-    const isFollowed = context.isFollowed && entry.events !== undefined && fleet.view.supports(owner, 'followed-calls')
-    const onEvent = isFollowed ? context.emit : undefined
-    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined({ epoch }), ...origin }, signal, onEvent)
+    result = await carrier.there(owner, { ...added, ...request, ...withoutUndefined({ epoch }), ...origin })
     if (!v.is(entry.preview !== undefined && isDryRun(args) ? DryRunSchema : entry.result, result))
       throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
   }

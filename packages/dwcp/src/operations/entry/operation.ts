@@ -2,14 +2,16 @@ import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Feature } from '../../fleet/features.js'
 import type { FleetRequest } from '../../fleet/fleet-messages.js'
+import type { JobFacts, JobOutcome, JobRecord } from '../../jobs/job-types.js'
 import type { FleetParts } from '../../node/node-fleet.js'
 import type { DwcpNode } from '../../node/node-options.js'
 import type { ProgramParts } from '../../node/node-programs.js'
 import type { AddedOperation, OperationCall, ReadonlyResult } from '../../node/operation-types.js'
 import type { NodeContext, Runtime } from '../../node/runtime.js'
 import type { Expected } from '../../workload-uids.js'
-import { withDryRun } from './dry-run.js'
+import { isObjectSchema, withDryRun } from './dry-run.js'
 import { withExpectations } from './expectations.js'
+import { JobKey } from './schemas.js'
 
 /** The parts of a node that its operations work with. */
 export interface OperationParts {
@@ -30,6 +32,22 @@ export interface OperationContext<Event = never> extends OperationParts, Omit<Op
   readonly isFollowed: boolean
   /** Present if the order names the `uid` or the `expectedNode` of its workload. */
   readonly expected?: Expected | undefined
+  /** Stores what a job is about to do, for its `settle`. */
+  readonly note: (facts: JobFacts) => Promise<void>
+}
+
+/** Carries an order out on this node or on another. For an operation with `job`, each makes it a job. */
+export interface Carrier {
+  readonly here: (work: (context: OperationContext<object>) => Promise<unknown>) => Promise<unknown>
+  readonly there: (node: NodeId, request: FleetRequest) => Promise<unknown>
+}
+
+/** How an operation is a job. A job runs on the node that does its work, so that it does not depend on the one that was called. */
+export interface JobRules<Args = unknown> extends Pick<JobRecord, 'kind'> {
+  /** Chooses that node, unless the operation is forwarded. @defaultValue the one that is called */
+  route?(args: Args, context: OperationContext, carrier: Carrier): Promise<unknown>
+  /** Finds the outcome of a job whose node has died. @returns undefined if that cannot be proven */
+  settle?(record: JobRecord, parts: OperationParts): Promise<JobOutcome | undefined>
 }
 
 /** An entry of the table. */
@@ -40,6 +58,7 @@ export interface Operation<Args = unknown, Result = unknown, Event = object>
   readonly args: v.GenericSchema<unknown, Args>
   readonly result: v.GenericSchema<unknown, Result>
   readonly events?: v.GenericSchema<unknown, Event>
+  readonly job?: JobRules<NoInfer<Args>>
   /**
    * Present if it takes `uid` and `expectedNode`. They are checked `here` before its handler runs, or the handler checks `expected` of its
    * context. @defaultValue `'here'` with `forwarding`
@@ -77,7 +96,16 @@ export const INSPECT: Access = { ...ADMINISTER, isChange: false, isRead: true }
 
 /** Has the compiler check a handler against its schemas. An operation refuses the name of a spec, unless it says that it can take one. */
 export function operation<Args, Result, Event extends object = never>(entry: Operation<Args, Result, Event>): Operation {
-  return withExpectations(withDryRun({ needsOneWorkload: true, ...entry }))
+  return withExpectations(completed({ needsOneWorkload: true, ...entry }))
+}
+
+/** Gives an entry the arguments `dryRun` and `key`, where it takes them. @throws TypeError if its arguments are not an object. */
+export function completed(entry: Operation): Operation {
+  const { args, job, newArguments = [] } = entry
+  if (job === undefined) return withDryRun(entry)
+  if (!isObjectSchema(args) || 'key' in args.entries)
+    throw new TypeError('a job needs an object schema as args, without a "key" of its own')
+  return withDryRun({ ...entry, args: v.object({ ...args.entries, key: JobKey }), newArguments: [...newArguments, 'key'] })
 }
 
 /** @throws `ERR_CORE_OPERATION`, which names the first argument that is wrong. */

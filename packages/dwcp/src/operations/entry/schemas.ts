@@ -9,6 +9,7 @@ export const Text: v.GenericSchema<string> = v.pipe(v.string(), v.minLength(1), 
 export const Amount: v.GenericSchema<number> = v.pipe(v.number(), v.minValue(0))
 export const Count: v.GenericSchema<number> = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
 export const Flag: Maybe<boolean> = v.optional(v.boolean())
+export const JobKey: Maybe<string> = v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(256)))
 export const Base64: v.GenericSchema<string> = v.pipe(v.string(), v.description('base64'))
 /** Its messages do not repeat a value, which may be a secret. */
 export const EnvValues: v.GenericSchema<Record<string, string>> = v.record(

@@ -3,15 +3,26 @@ import { DwcpError, isDwcpError, type NodeId, uidOfDisks, type WorkloadId } from
 import * as v from 'valibot'
 import type { CopyFinding } from '../../../durable/copy-types.js'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
+import type { JobKind, JobOutcome, JobRecord } from '../../../jobs/job-types.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
-import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
+import {
+  DEPLOY,
+  type JobRules,
+  type OperationContext,
+  type OperationParts,
+  type Operations,
+  operation,
+  VIEW,
+} from '../../../operations/entry/operation.js'
 import { Count, Flag, ReadProgress, Text } from '../../../operations/entry/schemas.js'
+import { runnerOf } from '../../../operations/jobs/job-runner.js'
+import { failure } from '../../../operations/jobs/job-search.js'
 import { callAsTenant } from '../../../rulebook.js'
 import { requireExpected } from '../../../workload-uids.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { stepOn } from './snapshot-steps.js'
-import { findSnapshot, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from './snapshot-survey.js'
+import { findSnapshot, ownSnapshots, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from './snapshot-survey.js'
 
 const MAX_SNAPSHOTS = 64
 /** No quota bounds the disks of a tenant, so its snapshots are few. */
@@ -40,6 +51,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     tenants: 'confined',
     args: v.object({ workload: Text, name: v.optional(SnapshotName), description: v.optional(v.pipe(v.string(), v.maxLength(256))) }),
     expects: 'by itself',
+    job: { ...onMachine('snapshot.take', 'snapshot'), settle: settleTake },
     result: v.object({ ...Listed.entries, notes: Notes }),
     events: ReadProgress,
     handle: ({ description, name, workload }, context) =>
@@ -70,6 +82,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     audited: ['workload', 'name', 'on'],
     args: Chosen,
     expects: 'by itself',
+    job: onMachine('snapshot.restore', 'restore'),
     result: v.object({ node: Text, time: Text, isRunning: v.boolean(), notes: Notes }),
     events: ReadProgress,
     preview: (args, context) =>
@@ -115,6 +128,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       ports: v.optional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(64))), v.maxLength(32))),
     }),
     expects: 'by itself',
+    job: onMachine('snapshot.clone', 'clone'),
     result: v.object({ node: Text, isRunning: v.boolean(), notes: Notes }),
     events: ReadProgress,
     async handle({ as, name, on, ports, workload }, context) {
@@ -129,6 +143,33 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       return { node, isRunning, notes }
     },
   }),
+}
+
+/** Those that are jobs, and that other nodes pass on to the node of the machine. */
+export const SNAPSHOT_JOBS: Operations = Object.fromEntries(Object.entries(SNAPSHOT_OPERATIONS).filter(([, { job }]) => job !== undefined))
+
+/** A job runs on the node of its machine. Without such a node it runs here, where the handler says best what is wrong. */
+function onMachine(name: `snapshot.${string}`, kind: JobKind): JobRules<{ readonly workload: WorkloadId }> {
+  return {
+    kind,
+    async route(args, context, { here, there }) {
+      const { node, principal, runtime } = context
+      const { workload } = args
+      const isHere = runtime.table.has(workload)
+      const home = isHere ? node.id : await findOwner(workload, context, true).catch(() => node.id)
+      if (home === node.id || !runnerOf(context).search.takesJobs(home)) return here(async (own) => SNAPSHOT_JOBS[name]?.handle(args, own))
+      return there(home, { ...withoutUndefined({ ...args, onBehalfOf: principal }), workload, kind: name })
+    },
+  }
+}
+
+/** A snapshot is there whole or not at all, so the node that was storing it knows the outcome when it is back. */
+async function settleTake(record: JobRecord, parts: OperationParts): Promise<JobOutcome | undefined> {
+  const { facts: { snapshot: name } = {}, node, workload = '' } = record
+  if (node !== parts.node.id || name === undefined) return undefined
+  const taken = (await ownSnapshots(workload, parts)).find((one) => one.name === name)
+  if (taken === undefined) return failure(record, `no snapshot of ${workload} was taken`)
+  return { state: 'succeeded', result: { ...listed({ ...taken, node, holders: [node], isOfFormerDisks: false }), notes: [] } }
 }
 
 /** Says what {@link deleteSnapshots} would do. */
@@ -232,6 +273,7 @@ async function take(
   // Orders that come together have all passed the count above, so the node counts again in their turns.
   const mostThere = most - snapshots.filter(({ holders }) => !holders.includes(node)).length
   const order = { step: 'take', workload, from, name, identity, description, parent: parent?.name, most: mostThere } as const
+  if (node === context.node.id) await context.note({ snapshot: name })
   const { notes } = await stepOn(node, order, context, context.emit).catch((cause: unknown) => {
     // The causes speak of "it", and a silent node may have finished.
     if (!isDwcpError(cause) || context.signal.aborted || cause.code === 'ERR_CORE_NO_ANSWER') throw cause

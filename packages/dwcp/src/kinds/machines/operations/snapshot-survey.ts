@@ -45,7 +45,7 @@ export const SnapshotSchema: v.GenericSchema<KeptSnapshot> = v.object({
 
 export async function ownSnapshots(
   workload: WorkloadId | undefined,
-  { context, fleet }: OperationContext,
+  { context, fleet }: Pick<OperationContext, 'context' | 'fleet'>,
 ): Promise<readonly KeptSnapshot[]> {
   const all = (await context.kinds.find(MACHINE_KIND)?.archives?.snapshots?.list(workload)) ?? []
   // On the wire, undefined would become null.

@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, openSync, readdirSync } from 'node:fs'
 import { mkdir, readdir, rm, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
+import { codeOf, readStartSync, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from './definition.js'
 import { durableStampOf, type FileStamp } from './file-content.js'
 import { hasSoleAdditions, saveDisk } from './saved-disks.js'
 
-const LIMIT = { maxBytes: 16 << 20 }
+const MAX_TEXT_BYTES = 16 << 20
 const DISK = /^(disk-(0|[1-9]\d*|[a-z][a-z0-9-]{0,19})|firmware|cloud-init)\.qcow2$/
 /** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
 const OWN_FILES: readonly RegExp[] = [
@@ -152,8 +152,24 @@ export class MachineFiles {
     return (await this.readRecord().catch(() => undefined))?.definition.durable !== undefined
   }
 
+  /**
+   * Reads one of the small files that describe the disks. They are read every few seconds, and so stay in the page cache. A read through
+   * the thread pool would wait five times for a thread, and a switchover on a busy host reads dozens of them.
+   */
+  async readText(name: string): Promise<string> {
+    const path = join(this.directory, name)
+    const file = openSync(path, 'r')
+    try {
+      const { size } = fstatSync(file)
+      if (size > MAX_TEXT_BYTES) throw new RangeError(`${path} is larger than the limit of ${MAX_TEXT_BYTES / 2 ** 20} MiB`)
+      return readStartSync(file, size)
+    } finally {
+      closeSync(file)
+    }
+  }
+
   async readRecord(): Promise<MachineRecord> {
-    return v.parse(RecordSchema, JSON.parse(String(await readFileLimited(join(this.directory, 'machine.json'), LIMIT))))
+    return v.parse(RecordSchema, JSON.parse(await this.readText('machine.json')))
   }
 
   writeRecord(record: MachineRecord): Promise<void> {
@@ -162,7 +178,7 @@ export class MachineFiles {
 
   async readMark(): Promise<DiskMark | undefined> {
     try {
-      return v.parse(Mark, JSON.parse(String(await readFileLimited(this.markFile, LIMIT))))
+      return v.parse(Mark, JSON.parse(await this.readText('mark.json')))
     } catch (error) {
       // A damaged mark is read as the one that allows the least.
       return codeOf(error) === 'ENOENT' ? undefined : { disks: 'leaving' }

@@ -1,7 +1,7 @@
 // Which disks a directory has. The mark beside this says whether they are the machine's own or a copy.
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { codeOf, KeyedSerialQueue, readFileLimited, replaceFile, withoutUndefined } from '@dwcp/base'
+import { codeOf, KeyedSerialQueue, replaceFile, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadDisks, type WorkloadManifest } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
@@ -21,7 +21,6 @@ export interface Lineage extends Pick<WorkloadDisks, 'id' | 'identity' | 'genera
 type Generation = Pick<Lineage, 'identity' | 'generation' | 'replaces'>
 
 const FILE = 'lineage.json'
-const LIMIT = { maxBytes: 64 << 10 }
 /** The identities must fit into one value of a manifest. */
 const MAX_REPLACED = 20
 const amendments = new KeyedSerialQueue<string>()
@@ -49,12 +48,11 @@ const Stored = v.pipe(
 
 /** A directory of 3.0.0 has no such file. Its last run then serves as the identity. Undefined if that is missing too. */
 export async function readLineage(files: MachineFiles): Promise<Lineage | undefined> {
-  const path = join(files.directory, FILE)
-  const bytes = await readFileLimited(path, LIMIT).catch((error: unknown) => {
+  const text = await files.readText(FILE).catch((error: unknown) => {
     if (codeOf(error) === 'ENOENT') return undefined
-    throw machineError('ERR_MACHINE_DISKS', `${path} cannot be read`, error)
+    throw machineError('ERR_MACHINE_DISKS', `${join(files.directory, FILE)} cannot be read`, error)
   })
-  const stored = v.safeParse(Stored, bytes && String(bytes))
+  const stored = v.safeParse(Stored, text)
   if (stored.success) return stored.output
   return files.readRecord().then(
     ({ definition, id, run }) => ({ id, machine: definition.name, identity: run, generation: 0, replaces: [] }),

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
+import { codeOf, replaceFile, syncDirectory } from '@dwcp/base'
 import type { DurableSettings, LogPosition } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Count } from '../../engine/parser.js'
@@ -33,11 +33,11 @@ const Stored = v.pipe(
 )
 
 /** Undefined if there is none, or if it is damaged. */
-export async function readCopyRecord({ directory }: MachineFiles): Promise<CopyRecord | undefined> {
-  const bytes = await readFileLimited(join(directory, FILE), { maxBytes: 64 << 10 }).catch((error: unknown) =>
-    codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR' ? undefined : Promise.reject(error),
-  )
-  const stored = v.safeParse(Stored, bytes && String(bytes))
+export async function readCopyRecord(files: MachineFiles): Promise<CopyRecord | undefined> {
+  const text = await files
+    .readText(FILE)
+    .catch((error: unknown) => (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR' ? undefined : Promise.reject(error)))
+  const stored = v.safeParse(Stored, text)
   return stored.success ? { ...stored.output, settings: durableSettings(stored.output.settings) } : undefined
 }
 

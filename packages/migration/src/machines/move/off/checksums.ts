@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { isSystemError, readFileLimited, replaceFile } from '@dwcp/base'
+import { isSystemError, replaceFile } from '@dwcp/base'
 import type { CopyCheck, CopyVerdict, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOfBytes, digestOfContent } from '../../disks/disk-digests.js'
@@ -39,10 +39,8 @@ const Stored = v.pipe(v.string(), v.parseJson(), Content)
 
 /** Undefined unless the file is about the disks as they rest now. */
 export async function readChecksums(files: MachineFiles): Promise<Checksums | undefined> {
-  const bytes = await readFileLimited(join(files.directory, FILE), { maxBytes: 1 << 20 }).catch((error: unknown) =>
-    isSystemError(error, 'ENOENT') ? undefined : Promise.reject(error),
-  )
-  const stored = v.safeParse(Stored, bytes && String(bytes))
+  const text = await files.readText(FILE).catch((error: unknown) => (isSystemError(error, 'ENOENT') ? undefined : Promise.reject(error)))
+  const stored = v.safeParse(Stored, text)
   return stored.success && stored.output.rest === (await restOf(files)) ? stored.output : undefined
 }
 

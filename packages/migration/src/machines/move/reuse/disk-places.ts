@@ -63,12 +63,20 @@ export async function readPlaces(
   }
 }
 
-/** Tells a target where the places of the next row lie. A cluster that is not there, or whose table cannot be read, has none. */
-export async function addRow(referred: ReferredPages, path: string, row: number): Promise<void> {
-  await using file = await open(path)
-  const table = await tablesOf(file)
-    .then((tables) => (tables && 8 * row < tables.length && offsetAt(tables, row) !== 0 ? tableOf(file, tables, row) : undefined))
-    .catch(() => undefined)
+/** Tells a target where the places of the rows lie. A cluster that is not there, or whose table cannot be read, has none. */
+export async function addRows(referred: ReferredPages, paths: readonly string[], rows: readonly DiskRow[]): Promise<void> {
+  await using stack = new AsyncDisposableStack()
+  const disks: { readonly file: FileHandle; readonly tables: Buffer | undefined }[] = []
+  for (const disk of new Set(rows.map((row) => row.disk))) {
+    const file = stack.use(await open(paths[disk] ?? ''))
+    disks[disk] = { file, tables: await tablesOf(file).catch(() => undefined) }
+  }
+  const read = async ({ disk, row }: DiskRow): Promise<{ readonly fd: number; readonly table: Buffer | undefined }> => {
+    const { file, tables } = disks[disk] ?? {}
+    const isThere = file && tables && 8 * row < tables.length && offsetAt(tables, row) !== 0
+    return { fd: file?.fd ?? -1, table: isThere ? await tableOf(file, tables, row).catch(() => undefined) : undefined }
+  }
   const offsets = new Float64Array(ROW_PAGES / CLUSTER_PAGES)
-  referred.add(file.fd, table ? offsets.map((_, cluster) => offsetAt(table, cluster)) : offsets)
+  for (const { fd, table } of await Promise.all(rows.map(read)))
+    referred.add(fd, table ? offsets.map((_, cluster) => offsetAt(table, cluster)) : offsets)
 }

@@ -7,7 +7,7 @@ import type { ExportTarget, PagePipe, PageSource, StateChunk } from '@dwcp/inter
 import { copyRuns, type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from '@dwcp/native-rdma/pipe'
 import { protocolError } from '../../../replication/messages.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
-import { addRow, type DiskPlaces, type DiskRow, MAX_ROWS } from './disk-places.js'
+import { addRows, type DiskPlaces, type DiskRow, MAX_ROWS } from './disk-places.js'
 import { pageRateOf } from './looking-budget.js'
 import type { MainMemory } from './name-memory.js'
 import { bytesOf, invalid, noteOf, numbersOf } from './notes.js'
@@ -112,7 +112,7 @@ export async function takeReferences(from: ByteReader, disks: readonly string[],
   const pageWaitMs = (threads * PAGE_BYTES * 1000) / Math.max(bytesPerSecond, SLOWEST_DISK_BYTES_PER_SECOND)
   const referred = openReferredPages(Math.ceil(memoryBytes / PAGE_BYTES), { key, pageWaitMs, longestWaitMs: threads * LONGEST_WAIT_MS })
   try {
-    for (const { disk, row } of rows) await addRow(referred, disks[disk] ?? '', row)
+    await addRows(referred, disks, rows)
     return referred
   } catch (error) {
     referred[Symbol.dispose]()

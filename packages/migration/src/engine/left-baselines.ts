@@ -1,14 +1,17 @@
 import { availableParallelism } from 'node:os'
-import { messageOf } from '@dwcp/base'
-import type { LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
+import { LinkedAbort, messageOf, sleepUntilAborted } from '@dwcp/base'
+import type { Clock, LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
 import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
 import { PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
 
 const MAX_THREADS = 4
+/** A baseline that is a file waits so long. It would compete with the first answers of its workload, and with the other moves of a drain. */
+const FILE_DELAY_MS = 1_000
 const MAY_NOT_READ =
   "This node may not read the workload's process. Yama forbids that after a restart of the node, unless it has CAP_SYS_PTRACE, and so may a filter of system calls"
 
 interface BaselineContext {
+  readonly clock: Clock
   readonly closing: AbortSignal
   readonly codec: StateCodec
   readonly logger: Logger
@@ -26,7 +29,7 @@ interface Departure {
 /** The baselines that are being made of workloads that have left, if the encoder has made none. No migration waits for its own. */
 export class LeftBaselines {
   readonly #context: BaselineContext
-  readonly #making = new Map<string, Promise<unknown>>()
+  readonly #making = new Map<string, { readonly made: Promise<unknown>; readonly needed: AbortController }>()
 
   constructor(context: BaselineContext) {
     this.#context = context
@@ -43,26 +46,34 @@ export class LeftBaselines {
     }
     const memory = await departure.workload.readMemory?.().catch(log)
     if (memory === undefined) return
-    const making = Promise.all([this.made(id), this.#make(departure, memory).catch(log)])
+    const needed = new AbortController()
+    const making = { needed, made: Promise.all([this.made(id), this.#make(departure, memory, needed.signal).catch(log)]) }
     this.#making.set(id, making)
-    void making.then(() => this.#making.get(id) === making && this.#making.delete(id))
+    void making.made.then(() => this.#making.get(id) === making && this.#making.delete(id))
   }
 
-  /** Resolves when no baseline of this workload is being made. */
+  /** Resolves when no baseline of this workload is being made. One that waits begins at once. */
   async made(workload: string): Promise<void> {
-    await this.#making.get(workload)
+    const making = this.#making.get(workload)
+    making?.needed.abort()
+    await making?.made
   }
 
   /** Call this when the node is closing, which ends the copies. */
   async close(): Promise<void> {
-    await Promise.all(this.#making.values())
+    await Promise.all(this.#making.values().map(({ made }) => made))
   }
 
-  async #make({ hasLeft, link, regions, workload }: Departure, memory: LeftMemory): Promise<void> {
+  async #make({ hasLeft, link, regions, workload }: Departure, memory: LeftMemory, needed: AbortSignal): Promise<void> {
     await using held = memory
     if (!(await hasLeft)) return
-    const { closing, codec } = this.#context
-    if (held.keep) return await held.keep(closing)
+    const { clock, closing, codec } = this.#context
+    if (held.keep) {
+      using waking = new LinkedAbort(closing, needed)
+      await sleepUntilAborted(clock, FILE_DELAY_MS, waking.signal)
+      closing.throwIfAborted()
+      return await held.keep(closing)
+    }
     const { pages, source } = held
     // The other cores stay with the workloads that run here.
     const threads = Math.min(MAX_THREADS, Math.ceil(availableParallelism() / 2))

@@ -165,7 +165,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     drivers: new Map(drivers.map((driver) => [driver.kind, driver])),
     advisor,
     linkNamed,
-    leftBaselines: new LeftBaselines({ closing: closing.signal, codec, logger }),
+    leftBaselines: new LeftBaselines({ clock, closing: closing.signal, codec, logger }),
     replies: new AwaitedReplies(),
     usesPipe: options.usesPipe ?? (() => false),
     rateOf: options.rateOf ?? (() => undefined),

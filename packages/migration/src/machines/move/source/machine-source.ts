@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { isSystemError, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import {
   type Digest,
@@ -53,6 +54,8 @@ interface SourceParts {
 
 /** Each known state costs a bitmap for each disk, which every write of the guest updates. */
 const MAX_KNOWN_STATES = 4
+/** The answers of a durable guest wait until this node is its keeper. Freeing the memory of its former QEMU would delay that. */
+const KEEPER_FIRST_MS = 500
 
 /** The source's side of the moves of one running machine: it describes the machine, exports it, and undoes an export that has failed. */
 export class MachineSource {
@@ -142,8 +145,7 @@ export class MachineSource {
   /** A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again, so it may end later. */
   async endQemu(): Promise<void> {
     const { qemu, replica } = this.#parts
-    // The answers of a durable guest wait until this node is its keeper, and a large QEMU takes long to end.
-    if (this.#reading !== undefined || (replica && this.leftAs !== undefined)) qemu.endAfter(this.#reading ?? Promise.resolve())
+    if (this.#reading !== undefined || (replica && this.leftAs !== undefined)) qemu.endAfter(this.#reading ?? sleep(KEEPER_FIRST_MS))
     else await qemu.end()
   }
 

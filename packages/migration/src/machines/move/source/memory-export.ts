@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExportControl, LeftMemory, PageSource, StateChunk } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { pipeBackend, processSource } from '@dwcp/native-rdma/pipe'
@@ -22,8 +21,6 @@ interface MemoryParts {
   readonly baselines: BaselineFiles
 }
 
-/** The guest's answers wait until this node has caught up as a replica, and a baseline would compete with that. */
-const REPLICA_FIRST_MS = 1_000
 /** The zstd of one lane keeps up with this rate. */
 const PACKED_BYTES_PER_SECOND = 200e6
 /** Below this rate even a short round is worth zstd, although it never fills the sockets of the lanes. */
@@ -131,16 +128,12 @@ export class MemoryExport implements Disposable {
       const pages = list()
       return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : { pages, source }
     }
-    const keep = async (signal: AbortSignal): Promise<void> => {
-      if (this.#record.definition.durable) await sleep(REPLICA_FIRST_MS, undefined, { signal })
-      await this.#baselines.keep(this.#record.id, { pages: list(), source }, signal)
-    }
     return {
       get pages() {
         return list()
       },
       source,
-      keep,
+      keep: (signal) => this.#baselines.keep(this.#record.id, { pages: list(), source }, signal),
     }
   }
 

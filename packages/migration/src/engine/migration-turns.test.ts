@@ -32,6 +32,14 @@ test('two workloads stand still at once on their way to one target, and the next
   expect(order).toEqual(['third true', 'fourth'])
 })
 
+test('four workloads with warm standbys stand still at once, and the fifth waits', async () => {
+  const targets = new TurnsByTarget()
+  const departures = Array.from({ length: 5 }, () => targets.to('b'))
+  const waits = departures.map((each) => each.waitToStop(signal, true))
+  departures[0]?.[Symbol.dispose]()
+  expect(await Promise.all(waits)).toEqual([false, false, false, false, true])
+})
+
 test('the seventeenth waits to leave, and who gives up waiting is passed over', async () => {
   const targets = new TurnsByTarget()
   const leaving = Array.from({ length: 16 }, () => targets.to('b'))

@@ -5,6 +5,8 @@ import type { NodeId } from '@dwcp/interface'
 const MAX_MIGRATING = 16
 /** The most workloads that are stopped at the same time on their way to one target. They all wait for its disks and processors. */
 const MAX_STOPPED = 2
+/** The same for workloads whose standbys have caught up, and whose last rounds are therefore small. */
+const MAX_STOPPED_WARM = 4
 
 /** The turns of one outgoing migration. Disposing of it passes them on to others. */
 export interface MigrationTurns extends Disposable {
@@ -13,7 +15,7 @@ export interface MigrationTurns extends Disposable {
   /** Call this when the target has prepared and has begun to receive state. */
   prepared(): void
   /** Resolves when the workload may be stopped. The value says whether it had to wait for that. */
-  waitToStop(signal: AbortSignal): Promise<boolean>
+  waitToStop(signal: AbortSignal, isWarm?: boolean): Promise<boolean>
   /** Call this when the workload runs on for now: another one may then be stopped. */
   keepRunning(): void
 }
@@ -39,6 +41,7 @@ class TargetTurns {
   readonly #migrating = new Set<object>()
   readonly #preparing = new Set<object>()
   readonly #stopped = new Set<object>()
+  readonly #warm = new WeakSet<object>()
   readonly #waiting: Readonly<Record<Wish, Map<object, () => void>>> = { leave: new Map(), stop: new Map() }
   #migrations = 0
 
@@ -57,8 +60,9 @@ class TargetTurns {
     return {
       waitToBegin: (signal) => this.#wait('leave', me, signal),
       prepared: () => end(this.#preparing),
-      waitToStop: async (signal) => {
+      waitToStop: async (signal, isWarm) => {
         if (isOver || this.#stopped.has(me)) return false
+        if (isWarm) this.#warm.add(me)
         const turn = this.#wait('stop', me, signal)
         const mustWait = !this.#stopped.has(me)
         await turn
@@ -95,7 +99,7 @@ class TargetTurns {
   #admit(): void {
     const { leave, stop } = this.#waiting
     for (const [who, begin] of stop) {
-      if (this.#preparing.size > 0 || this.#stopped.size >= MAX_STOPPED) break
+      if (this.#preparing.size > 0 || this.#stopped.size >= (this.#warm.has(who) ? MAX_STOPPED_WARM : MAX_STOPPED)) break
       stop.delete(who)
       this.#stopped.add(who)
       begin()

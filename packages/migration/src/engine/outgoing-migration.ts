@@ -373,8 +373,8 @@ export class OutgoingMigration {
   #notify(phase: MigrationPhase): void {
     const isNew = phase !== this.phase
     this.phase = phase
-    // The target may be away for long, so other migrations must not wait for this one.
-    if (phase === 'settling') this.#parts.turns[Symbol.dispose]()
+    // The target may be away for long, and freeing the copy here takes time, so other migrations wait for neither.
+    if (phase === 'settling' || phase === 'done') this.#parts.turns[Symbol.dispose]()
     if (isNew) this.#parts.onPhase(phase)
     const progress = this.#sender?.progress ?? { round: 0, rawBytes: 0, roundRawBytes: 0, wireBytes: 0, ackedBytes: 0 }
     // Who owns the workload must not depend on how well its progress can be displayed.

@@ -8,6 +8,8 @@ export interface StandbyRounds {
   rest(roundMs: number): Promise<boolean>
   /** Call this before the workload is stopped or slowed down. Rejects unless the move has been ordered, and has passed its checks. */
   adopt(): Promise<void>
+  /** Whether the target had caught up before the order, so that only the changes of one rest are left. */
+  isWarm(): boolean
 }
 
 /** QEMU blocks some commands of its monitors until its stream is read again, so a rest must be short. */
@@ -67,12 +69,14 @@ export class OutgoingStandby implements Disposable {
   /** @param check - Makes the checks of the order. They run beside the first round after it. */
   rounds(check: () => Promise<unknown>, signal: AbortSignal): StandbyRounds {
     let longRounds = 0
+    let isWarm = false
     let checked: Promise<unknown> | undefined
     const checkOnce = (): Promise<unknown> => (checked ??= unlessAborted(signal, check()))
     return {
       rest: async (roundMs) => {
         if (this.isOrdered) return false
         longRounds = roundMs > REST_MS ? longRounds + 1 : 0
+        isWarm = longRounds === 0
         if (longRounds > MAX_LONG_ROUNDS)
           throw new DwcpError('ERR_MIGRATION_NOT_CONVERGING', `${this.#workload} changes faster than its standby can follow`)
         this.warm.resolve()
@@ -83,6 +87,7 @@ export class OutgoingStandby implements Disposable {
         if (this.isOrdered) checkOnce().catch(() => undefined)
         return true
       },
+      isWarm: () => isWarm,
       adopt: async () => {
         if (!this.isOrdered) throw this.#error('it stands still', 'gave-way')
         await checkOnce()

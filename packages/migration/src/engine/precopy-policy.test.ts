@@ -54,6 +54,14 @@ describe('the round policy', () => {
     expect(first(256 * MIB, false)).toBeLessThan(0.9)
   })
 
+  test('gives a warm standby a further round only if its downtime does not fit', () => {
+    const first = (isWarm: boolean, roundMs: number): string => {
+      const facts = { remainingBytes: 4 * MIB, dirtyBytesPerSecond: MIB, roundBytes: 4 * MIB, roundMs, rttMs: 1, slowerRatio: 1 }
+      return createPrecopyPolicy({ ...OPTIONS, isWarm })(facts).action
+    }
+    expect([first(false, 50), first(true, 50), first(true, 500)]).toEqual(['continue', 'stop', 'continue'])
+  })
+
   test('stops after few rounds where the path is much faster than the changes', () => {
     const { last, rounds, throttled } = run(OPTIONS, 1000, 20)
     expect(last.action).toBe('stop')

@@ -38,6 +38,11 @@ export interface PrecopyPolicyOptions {
    * much as it carried shows at once that the workload is too fast. @defaultValue false
    */
   readonly sendsWholePages?: boolean
+  /**
+   * Whether earlier rounds have kept the target current. What is left is then the working set, which no further round shrinks, so one
+   * follows only if the downtime does not fit. @defaultValue false
+   */
+  readonly isWarm?: boolean
 }
 
 /** An assumed minimum for the stop, the last scan, the journals and the first slice. The report's `pause` has the measured times. */
@@ -98,7 +103,7 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
     const converges = facts.remainingBytes <= previousBytes * CONVERGING_RATIO
     previousBytes = facts.remainingBytes
     if (fits && isSure) {
-      const mayGain = facts.remainingBytes > 0 && carryMs - facts.rttMs >= (options.fixedPauseMs ?? 0)
+      const mayGain = !options.isWarm && facts.remainingBytes > 0 && carryMs - facts.rttMs >= (options.fixedPauseMs ?? 0)
       const worthMore = mayGain && (shrinks || rounds === 1) && extra < MAX_EXTRA_ROUNDS && rounds < options.maxRounds
       if (!worthMore) return { action: 'stop', downtimeMsPredicted }
       extra++

@@ -237,9 +237,11 @@ export class StateSender {
     await Promise.all([this.#waitUntilAcked(), this.#parts.sync?.(this.#frames)])
     if (standby && (await standby.rest(this.#parts.context.clock.monotonicMs() - this.#roundStartedMs))) return this.#startRound()
     if (standby) await standby.adopt()
+    const isWarm = standby?.isWarm() === true
     this.#decide ??= createPrecopyPolicy({
       ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }),
       sendsWholePages: pipe !== undefined,
+      isWarm,
       ...this.#parts.options,
     })
     const drainedMs = this.#parts.context.clock.monotonicMs()
@@ -261,7 +263,7 @@ export class StateSender {
     const isRepeated = decision.action === 'stop' && this.#isWorthRepeating(round, remainingBytes)
     if (isRepeated) this.#repeatedRounds++
     const isLast = decision.action === 'stop' && !isRepeated
-    const hasWaited = await this.#parts.link.waitToStop(isLast, this.#parts.signal)
+    const hasWaited = await this.#parts.link.waitToStop(isLast, this.#parts.signal, isWarm)
     // If the workload has changed while it waited for its turn, another round sends the changes before the stop.
     if (isLast && !(hasWaited && chunk.dirtyBytesPerSecond > 0)) {
       this.#parts.signal.throwIfAborted()

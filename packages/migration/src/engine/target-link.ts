@@ -48,7 +48,7 @@ export class TargetLink implements Disposable {
    * To be called after each round; `isDue` says whether the workload is to be stopped now. Resolves when it may be, since few are
    * stopped at the same time. The value says whether it had to wait for that.
    */
-  async waitToStop(isDue: boolean, signal: AbortSignal): Promise<boolean> {
+  async waitToStop(isDue: boolean, signal: AbortSignal, isWarm = false): Promise<boolean> {
     const { turns } = this.#order()
     turns.prepared()
     if (!isDue) {
@@ -58,7 +58,7 @@ export class TargetLink implements Disposable {
     let onLate = (_hasWaited: boolean): void => undefined
     const late = new Promise<boolean>((resolve) => (onLate = resolve))
     using _timer = this.#context.clock.after(TURN_TIMEOUT_MS, () => onLate(true))
-    return await Promise.race([turns.waitToStop(signal), late])
+    return await Promise.race([turns.waitToStop(signal, isWarm), late])
   }
 
   [Symbol.dispose](): void {

@@ -30,6 +30,14 @@ export class Command extends PlainCommand {
     return this.option('--dry-run', 'only print what would be done')
   }
 
+  /** Adds the flags with which an order says which workload it means. `expectedIn` makes arguments of them. */
+  expects(): this {
+    return this.option('--uid <uid>', 'refuse unless the workload has this uid, which ps --json shows').option(
+      '--expected-node <node>',
+      'refuse unless the workload is on this node',
+    )
+  }
+
   /** Adds the flag of a command that asks before it destroys data. */
   yes(description = 'do not ask at a terminal'): this {
     return this.option('--yes', description)

@@ -54,7 +54,7 @@ export interface Machine extends Workload {
   deleteDisks(options?: OptionsOf<'delete-disks'>): Promise<ResultOf<'delete-disks'>>
   /** Reads the serial console. Ask again `from` the `next` position. */
   readConsole(options?: OptionsOf<'console.read'>): Promise<Omit<ResultOf<'console.read'>, 'data'> & { readonly data: Uint8Array }>
-  typeOnConsole(data: Uint8Array | string, options?: Cancellable): Promise<null>
+  typeOnConsole(data: Uint8Array | string, options?: OptionsOf<'console.type', 'data'>): Promise<null>
   readonly snapshots: {
     /** Takes a snapshot of its disks while it runs. The name defaults to the time. */
     take(name?: string, options?: OptionsOf<'snapshot.take', 'name'>): Promise<Snapshot & ResultOf<'snapshot.take'>>
@@ -89,6 +89,8 @@ export interface FleetNode {
 
 /** What `create` has done. A workload that runs under that name is kept as it is, so that a script can be run again. */
 export interface Created {
+  /** Tells the workload from all others of that name. Give it to an order that is meant only for this one. A node of 3.4.0 may tell none. */
+  readonly uid?: string
   readonly isNew: boolean
   /** Names the options that have had no effect. The client also warns of them. */
   readonly ignored?: string

@@ -109,9 +109,9 @@ function warn(message: string): void {
   console.warn(message)
 }
 
-function created({ ignored, isNew = true, pending }: ResultOf<'run'>): Created {
+function created({ ignored, isNew = true, pending, uid }: ResultOf<'run'>): Created {
   if (ignored !== undefined) warn(ignored)
-  return { isNew, ...withoutUndefined({ ignored, pending }) }
+  return { isNew, ...withoutUndefined({ uid, ignored, pending }) }
 }
 
 export function nodeNamed(call: Call, node: string): FleetNode {

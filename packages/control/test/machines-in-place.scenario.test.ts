@@ -91,8 +91,10 @@ test.for([{}, { durable: true, replicas: 1 }])('a machine on another node is res
   const b = await startHost(members, 'b')
   const restore = await backedUp(members, [a, b], more)
   await write(b, 2)
+  const { uid = 'none' } = b.node.fleet.workloads()[0] ?? {}
   expect((await restore({ tenant: 'shop' })).note).toBeUndefined()
   await reaches(a, /^running/)
+  await eventually(() => expect(b.node.fleet.workloads()).toMatchObject([{ uid }]))
   expect([isOn(b), b.read(NAME, DISK).equals(SAVED)]).toEqual([true, true])
   if ('durable' in more) await eventually(() => expect(a.node.fleet.workloads()[0]?.durable?.keepers.toSorted()).toEqual(['a', 'b']))
 })

@@ -34,8 +34,10 @@ test('a workload is restored on its owner without ending, its keeper has that st
   await expect(restore(other, { workload: 'cart' }, { role: 'admin' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
   expect(await count(other, 'cart')).toEqual([3, 2])
   await other.control.setPaused(true)
+  const { uid = 'none' } = owner.node.workloads().find(({ id }) => id === 'cart') ?? {}
   expect(await restore(other, { workload: 'cart' })).toMatchObject({ workloads: ['cart'], replaces })
   expect((await other.node.ownership.current('cart'))?.epoch).toBe(grant?.epoch)
+  expect(owner.node.workloads()).toMatchObject([{ id: 'cart', uid }])
   await owner.node.close()
   expect(await eventually(() => count(other, 'cart'))).toEqual([2, 1])
   await other.control.setPaused(false)

@@ -37,13 +37,23 @@ test('a name is free again once the workload has ended, however far it went', as
   expect(await a.run(module, { id: 'w' })).toMatchObject({ state: 'running' })
 })
 
-test('a node that cannot be asked keeps the name, and the error says which; it is free when that one is back', async () => {
+test('a name is free although the node on which its workload has ended is down', async () => {
   const a = await start('a')
   const b = await start('b')
   await a.run(module, { id: 'w' })
   await a.migrate('w', b.address)
   await b.close()
+  await expect.poll(() => a.workloads()).toMatchObject([{ state: 'ended', cause: 'node-closed' }])
+  expect(await a.run(module, { id: 'w' })).toMatchObject({ state: 'running', epoch: 3 })
+})
+
+test('a node that cannot be asked keeps the name, and the error says which; it is free when that one is back', async () => {
+  const a = await start('a')
+  const b = await start('b')
+  await a.run(module, { id: 'w', durable: true })
+  await a.migrate('w', b.address)
+  await b.close()
   await expect(a.run(module, { id: 'w' })).rejects.toEqual(isTaken(/it moved to b, which does not say .*; start b, or choose another name/))
-  await start('b')
+  await (await start('b')).end('w')
   expect(await a.run(module, { id: 'w' })).toMatchObject({ state: 'running' })
 })

@@ -72,7 +72,7 @@ test('an order hits no workload whose name two peers use', async () => {
   const a = await nodes.start('a', { peers: { b: b.address, c: c.address } })
   await Promise.all([b, c].map((node) => node.run(program, { id: 'job' })))
   await eventually(() => expect(places(a)).toHaveLength(2))
-  await fails(a.fleet.end('job'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'each run a workload named job')
+  await fails(a.fleet.end('job'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'each have a workload named job')
   expect([b, c].map((node) => node.workloads()[0]?.state)).toEqual(['running', 'running'])
 })
 

@@ -45,6 +45,8 @@ export interface ArchiveRestoreOptions {
    */
   readonly inPlace?: {
     noteFor(archived: string | undefined): string
+    /** The uid of the workload, which it keeps also if its disks get a new identity. */
+    readonly uid?: string | undefined
     /**
      * Makes them the next generation of the disks that are here, whose workload may run while they are written. It is called when they are
      * whole, and must turn that off.

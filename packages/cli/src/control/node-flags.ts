@@ -11,7 +11,13 @@ import { isApi } from './control-socket.js'
 export interface DirectoryFlags {
   readonly dir: readonly string[]
   readonly json?: boolean
+  readonly uid?: string
+  readonly expectedNode?: string
 }
+
+/** The arguments for the flags that `Command.expects` adds. */
+export const expectedIn = ({ expectedNode, uid }: DirectoryFlags): Pick<DirectoryFlags, 'uid' | 'expectedNode'> =>
+  withoutUndefined({ uid, expectedNode })
 
 const MAX_SHARDS = 256
 

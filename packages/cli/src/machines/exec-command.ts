@@ -16,6 +16,7 @@ export function addExecCommand(program: Command): void {
     .repeated('-e, --env <NAME=value>', 'a further variable; can be repeated')
     .option('-u, --user <user>', 'a name or a number, with or without :GROUP (default: that of the image)')
     .option('-w, --workdir <directory>', 'where it runs (default: as in the image)')
+    .expects()
     .action(async (machine: string, command: readonly string[], flags: ExecFlags) => {
       process.exitCode = await (await import('./exec.js')).runExec(machine, command.length > 0 ? command : ['sh'], flags)
     })

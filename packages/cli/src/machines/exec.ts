@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ControlArguments, codeOf, disposable, LinkedAbort, onAbort, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
-import type { DirectoryFlags } from '../control/node-flags.js'
+import { type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { readEnv } from '../settings/env-flags.js'
@@ -49,7 +49,7 @@ export async function runExec(machine: string, command: readonly string[], flags
   using node = await reachMachine('exec', machine, flags.dir)
   const start = async (): Promise<unknown> => {
     using signal = listenForInterruption()
-    return await node.caller.call('exec', { workload: machine, command, ...withoutUndefined(given) }, { signal })
+    return await node.caller.call('exec', { workload: machine, ...expectedIn(flags), command, ...withoutUndefined(given) }, { signal })
   }
   const { session } = answerWith<{ session: string }>(await start().catch(explainOldNode('exec', node)), 'session')
   using ending = new LinkedAbort()

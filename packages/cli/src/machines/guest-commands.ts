@@ -1,7 +1,7 @@
 import type { ControlArguments } from '@dwcp/base'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { formatBytes, parseBytes, parseDuration, wholeNumber } from '../units.js'
 import { addExecCommand } from './exec-command.js'
@@ -36,26 +36,29 @@ export function addGuestCommands(program: Command): void {
     .parsed('--timeout <duration>', 'how long the guest may take to shut down (default: 90s)', parseDuration)
     .option('--force', 'reset it at once; the guest loses what it has not written to its disks')
     .conflicts('timeout')
+    .expects()
     .json()
-    .action(async (workload: string, { dir, force, timeout }: RebootFlags, { output }: Command) => {
-      const outcome = await give('reboot', { workload, timeoutMs: force ? 0 : timeout }, dir)
+    .action(async (workload: string, { force, timeout, ...flags }: RebootFlags, { output }: Command) => {
+      const outcome = await give('reboot', { workload, timeoutMs: force ? 0 : timeout }, flags)
       const now = outcome.condition === 'running' ? 'boots again' : `stands still in the state ${outcome.condition}`
       output.tell(`${workload} ${outcome.isClean ? 'has shut down' : 'was reset without shutting down'}, and ${now}`, outcome)
     })
   add('pause')
     .summary('pause a virtual machine')
     .description('Stops the processors of a virtual machine. It keeps its memory, and stays paused when it moves.')
+    .expects()
     .json()
-    .action(async (workload: string, { dir }: DirectoryFlags, { output }: Command) => {
-      const outcome = await give('pause', { workload }, dir)
+    .action(async (workload: string, flags: DirectoryFlags, { output }: Command) => {
+      const outcome = await give('pause', { workload }, flags)
       output.tell(conditionText(workload, outcome), outcome)
     })
   add('resume')
     .summary('resume a paused virtual machine')
     .description('Resumes a guest that is paused or asleep, also one that a full disk of its host has paused.')
+    .expects()
     .json()
-    .action(async (workload: string, { dir }: DirectoryFlags, { output }: Command) => {
-      const outcome = await give('resume', { workload }, dir)
+    .action(async (workload: string, flags: DirectoryFlags, { output }: Command) => {
+      const outcome = await give('resume', { workload }, flags)
       output.tell(conditionText(workload, outcome), outcome)
     })
   add('grow-disk')
@@ -65,10 +68,16 @@ export function addGuestCommands(program: Command): void {
     )
     .argument('<size>', 'the new size, such as 40GiB')
     .parsed('--disk <name>', 'which of the definition’s disks: its name, or its number from 0', nameOrNumber, 0)
+    .expects()
     .json()
     .action(
-      async (workload: string, size: string, { dir, disk }: DirectoryFlags & { readonly disk: number | string }, { output }: Command) => {
-        const outcome = await give('grow-disk', { workload, disk, sizeBytes: parseBytes(size, 'the size') }, dir)
+      async (
+        workload: string,
+        size: string,
+        { disk, ...flags }: DirectoryFlags & { readonly disk: number | string },
+        { output }: Command,
+      ) => {
+        const outcome = await give('grow-disk', { workload, disk, sizeBytes: parseBytes(size, 'the size') }, flags)
         output.tell(`disk ${disk} of ${workload} has ${formatBytes(outcome.sizeBytes ?? 0)} now`, { ...outcome, disk })
       },
     )
@@ -79,11 +88,11 @@ const nameOrNumber = (text: string, flag: string): number | string => (/^[a-z]/.
 async function give(
   operation: string,
   args: ControlArguments & { readonly workload: string },
-  directories: readonly string[],
+  flags: DirectoryFlags,
 ): Promise<Outcome & { readonly workload: string }> {
   using signal = listenForInterruption()
-  using node = await reachMachine(operation, args.workload, directories)
-  const answer = await node.caller.call(operation, args, { signal }).catch(explainOldNode(operation, node))
+  using node = await reachMachine(operation, args.workload, flags.dir)
+  const answer = await node.caller.call(operation, { ...args, ...expectedIn(flags) }, { signal }).catch(explainOldNode(operation, node))
   return { workload: args.workload, ...answerWith<Outcome>(answer, 'condition') }
 }
 

@@ -3,7 +3,7 @@ import type { Command } from '../command.js'
 import { type ConfirmFlags, confirm, confirmLoss } from '../confirm.js'
 import { answerWith, printWarning } from '../control/call.js'
 import { printDryRun } from '../control/dry-run.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
 import { cliError } from '../errors.js'
 import { harmless } from '../harmless.js'
@@ -68,6 +68,7 @@ export function addSnapshotCommand(program: Command): void {
     .argument('<machine>')
     .argument('[name]', 'the name of the snapshot (default: the time in UTC)')
     .option('--description <text>', 'a remark for the list')
+    .expects()
     .json()
     .action(take)
   command('list').description('Lists the snapshots of a machine, or of all, oldest first.').argument('[machine]').jsonLines().action(list)
@@ -80,6 +81,7 @@ export function addSnapshotCommand(program: Command): void {
     .option('--on <node>', ON)
     .yes('do not ask; a script needs this')
     .dryRun()
+    .expects()
     .json()
     .action(restore)
   command('delete')
@@ -89,6 +91,7 @@ export function addSnapshotCommand(program: Command): void {
     .option('--on <node>', ON)
     .yes()
     .dryRun()
+    .expects()
     .json()
     .action(remove)
   command('clone')
@@ -98,6 +101,7 @@ export function addSnapshotCommand(program: Command): void {
     .option('--from <name>', 'copy this snapshot (default: the disks as they are now)')
     .option('--on <node>', ON)
     .repeated('--port <[[host:]port:]port>', 'publish this port; can be repeated (default: the next free ones, on 127.0.0.1)')
+    .expects()
     .json()
     .action(clone)
 }
@@ -105,13 +109,13 @@ export function addSnapshotCommand(program: Command): void {
 async function take(
   workload: string,
   name: string | undefined,
-  { description, dir }: DirectoryFlags & { readonly description?: string },
+  flags: DirectoryFlags & { readonly description?: string },
   { output }: Command,
 ): Promise<void> {
-  using taker = await reachAnyNode(dir)
+  using taker = await reachAnyNode(flags.dir)
   const taken = await callLong<Done & Listed>(taker, output, {
     operation: 'snapshot.take',
-    args: { workload, name, description },
+    args: { workload, name, description: flags.description, ...expectedIn(flags) },
     title: `reading ${workload}`,
     interrupted: 'no snapshot was taken, unless it was complete already',
   })
@@ -137,9 +141,10 @@ async function list(workload: string | undefined, { dir }: DirectoryFlags, { out
   for (const node of unanswered) printWarning(`${node} does not answer, so any snapshots that it has are not listed`)
 }
 
-async function restore(workload: string, name: string, { dir, dryRun, on, yes }: ChoiceFlags, { output }: Command): Promise<void> {
+async function restore(workload: string, name: string, flags: ChoiceFlags, { output }: Command): Promise<void> {
+  const { dir, dryRun, on, yes } = flags
   using taker = await reachAnyNode(dir)
-  const args = { workload, name, on }
+  const args = { workload, name, on, ...expectedIn(flags) }
   if (dryRun || !yes) {
     const preview = await call(taker, 'snapshot.restore', { ...args, dryRun: true })
     if (dryRun) return printDryRun(preview, output)
@@ -157,7 +162,7 @@ async function restore(workload: string, name: string, { dir, dryRun, on, yes }:
 
 async function remove(workload: string, name: string, flags: ChoiceFlags, { output }: Command): Promise<void> {
   using taker = await reachAnyNode(flags.dir)
-  const args = { workload, name, on: flags.on }
+  const args = { workload, name, on: flags.on, ...expectedIn(flags) }
   const preview = (): Promise<unknown> => call(taker, 'snapshot.delete', { ...args, dryRun: true })
   if (flags.dryRun) return printDryRun(await preview(), output)
   await confirmLoss(flags, { preview, question: 'Delete it for good?' })
@@ -170,11 +175,12 @@ async function remove(workload: string, name: string, flags: ChoiceFlags, { outp
   report(output, `deleted the snapshot ${name} of ${workload} on ${done.node}`, done)
 }
 
-async function clone(workload: string, as: string, { dir, from, on, port }: CloneFlags, { output }: Command): Promise<void> {
+async function clone(workload: string, as: string, flags: CloneFlags, { output }: Command): Promise<void> {
+  const { dir, from, on, port } = flags
   using taker = await reachAnyNode(dir)
   const done = await callLong<Done>(taker, output, {
     operation: 'snapshot.clone',
-    args: { workload, as, name: from, on, ports: port },
+    args: { workload, as, name: from, on, ports: port, ...expectedIn(flags) },
     title: `cloning ${workload}`,
     interrupted: `${as} was not made, unless its disks were whole already`,
   })

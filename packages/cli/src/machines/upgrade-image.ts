@@ -3,7 +3,7 @@ import type { WorkloadStatus } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import type { DryRunFlags } from '../control/dry-run.js'
-import type { DirectoryFlags } from '../control/node-flags.js'
+import { type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { findOrderTaker } from '../control/running-node.js'
 import { usageError } from '../errors.js'
 import { type Output, printNotice } from '../output.js'
@@ -59,7 +59,15 @@ export async function upgradeImage(
   const tooOld = explainOldNode('upgrade --image', taker)
   const digest = await uploadImage(taker.caller, image).catch(tooOld)
   const health = withoutUndefined({ port: flags.healthPort, healthyMs: flags.healthyFor, deadlineMs: flags.healthDeadline })
-  const args = { workload, digest, env, health, timeoutMs: flags.timeout, ...(words.length > 0 && { command: words }) }
+  const args = {
+    workload,
+    ...expectedIn(flags),
+    digest,
+    env,
+    health,
+    timeoutMs: flags.timeout,
+    ...(words.length > 0 && { command: words }),
+  }
   printNotice(`a new version of ${workload} needs a reboot, and must prove healthy; "dwcp logs ${workload} --follow" shows how that goes`)
   const status = answerWith<WorkloadStatus>(await taker.caller.call('upgrade-image', args).catch(tooOld), 'id', 'state')
   output.tell(`${workload} runs ${flags.image} now (${status.image?.id.slice(0, 12)})`, { ...status, directory: taker.directory })

@@ -4,7 +4,7 @@ import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith, hasFields } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { isFleetView, reachFleet } from '../control/reach-fleet.js'
 import { callMigrate, findOrderTaker, statusOf } from '../control/running-node.js'
 import { cliError, usageError } from '../errors.js'
@@ -49,8 +49,9 @@ export function addMoveCommands(program: Command): void {
     .option('--exceed-downtime', 'finish the migration even if the workload is stopped for longer')
     .option('--prepare', 'only keep a standby of a machine on the target for 10 minutes, so that the move then only switches over')
     .conflicts('downtime', 'exceedDowntime')
+    .expects()
     .option('--libvirt <domain>', 'move this domain of libvirt, in the place of a workload')
-    .conflicts('exceedDowntime', 'prepare')
+    .conflicts('exceedDowntime', 'prepare', 'uid', 'expectedNode')
     .option('--connect <uri>', 'the libvirt of the target, such as qemu+ssh://b/system')
     .json('print one JSON object on each line; the last one is the report')
     .action(async (words: readonly string[], { libvirt: domain, connect, ...flags }: MigrateFlags, { output }: Command) => {
@@ -72,8 +73,10 @@ export function addMoveCommands(program: Command): void {
     )
     .argument('<workload>')
     .requiredOption('--to <host:port>', 'the address or the name of the target')
+    .expects()
     .json('print one JSON object on each line; the last one is the report')
-    .action(async (workload: string, { dir, to }: Pick<MigrateFlags, 'dir' | 'to'>, { output }: Command) => {
+    .action(async (workload: string, flags: MigrateFlags, { output }: Command) => {
+      const { dir, to } = flags
       using signal = listenForInterruption()
       using taker = await findOrderTaker('prefetch', workload, dir)
       using display = await createProgressDisplay(output)
@@ -83,7 +86,7 @@ export function addMoveCommands(program: Command): void {
         display.migration(event)
         output.record({ event: 'progress', workload, ...event })
       }
-      const answer = await taker.caller.call('prefetch', { workload, to }, { signal, onEvent })
+      const answer = await taker.caller.call('prefetch', { workload, to, ...expectedIn(flags) }, { signal, onEvent })
       const report = answerWith<PrefetchReport>(answer, 'to', 'wireBytes')
       display.end()
       output.line(
@@ -95,7 +98,14 @@ export function addMoveCommands(program: Command): void {
 }
 
 async function migrate(workload: string, flags: MigrateFlags, output: Output, signal: AbortSignal): Promise<void> {
-  const args = { workload, to: flags.to, downtimeMs: flags.downtime, exceedDowntime: flags.exceedDowntime ?? false, prepare: flags.prepare }
+  const args = {
+    workload,
+    to: flags.to,
+    downtimeMs: flags.downtime,
+    exceedDowntime: flags.exceedDowntime ?? false,
+    prepare: flags.prepare,
+    ...expectedIn(flags),
+  }
   using taker = await findOrderTaker('migrate', workload, flags.dir)
   const { caller, directory } = taker
   // The operation that takes an address is an admin's, so a move to a name uses the one that a deployer may call.

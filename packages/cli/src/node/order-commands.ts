@@ -5,7 +5,7 @@ import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { tellLosses } from '../control/loss-notice.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { findOrderTaker } from '../control/running-node.js'
 import { addImageUpgradeFlags, type ImageUpgradeFlags, programOf, upgradeImage } from '../machines/upgrade-image.js'
 import { outputFor } from '../output.js'
@@ -20,6 +20,7 @@ export function addOrderCommands(program: Command): void {
       'Restarts a durable workload from its state before the failure. The requests that it was working on are refused. A program that was lost with a buried node resumes from the copy that this node has brought back. Where only an old copy is left, later writes are lost, so at a terminal it asks first.',
     )
     .argument('<workload>')
+    .expects()
     .yes()
     .json()
     .action((workload: string, flags: DirectoryFlags) => callOwner('revive', { workload }, flags, `${workload} runs again`))
@@ -30,6 +31,7 @@ export function addOrderCommands(program: Command): void {
     )
     .argument('<workload>')
     .argument('[file...]', 'the new program: a class in a .ts or .js file, or a .wasm module; with --image, its command')
+    .expects()
     .option('--dry-run', 'try the new program on a copy of the state, run no effect, and print the report')
     .json()
     .action(
@@ -52,6 +54,7 @@ export function addOrderCommands(program: Command): void {
     )
     .argument('<workload>')
     .option('--reason <text>', 'the reason, which is written to the journal', 'ended by its operator')
+    .expects()
     .yes()
     .dryRun()
     .json()
@@ -64,11 +67,11 @@ export function addOrderCommands(program: Command): void {
       if (taker === undefined) return output.tell(`${workload} was ended before`, { workload, ended: true })
       const { caller, directory, owner } = taker
       await tellLosses(caller, 'end', workload)
-      const preview = (): Promise<unknown> => caller.call('end', { workload, dryRun: true })
+      const preview = (): Promise<unknown> => caller.call('end', { workload, ...expectedIn(flags), dryRun: true })
       if (dryRun) return printDryRun(await preview(), output)
       const question = `"dwcp stop" keeps the state of a durable program, and lets a machine shut down. End ${workload} instead?`
       await confirmLoss(flags, { preview, question, declined: 'nothing was ended' })
-      await caller.call('end', { workload, reason })
+      await caller.call('end', { workload, ...expectedIn(flags), reason })
       output.tell(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`, { workload, ended: true, reason, directory })
     })
 }
@@ -85,7 +88,13 @@ async function callOwner(
   const { caller, directory } = taker
   if (operation === 'revive' && (await tellLosses(caller, operation, workload)))
     await confirmLoss(flags, { question: `Revive ${workload} from that copy?`, declined: 'nothing was changed' })
-  const args = { workload, env, ...(dryRun && { dryRun }), ...(source !== undefined && (await programArguments(source, directory))) }
+  const args = {
+    workload,
+    ...expectedIn(flags),
+    env,
+    ...(dryRun && { dryRun }),
+    ...(source !== undefined && (await programArguments(source, directory))),
+  }
   const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport; readonly note?: string }>(
     await caller.call(operation, args),
     'id',

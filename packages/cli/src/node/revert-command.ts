@@ -4,7 +4,7 @@ import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { tellLosses } from '../control/loss-notice.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { findOrderTaker } from '../control/running-node.js'
 
 type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
@@ -17,19 +17,22 @@ export function addRevertCommand(program: Command): void {
       'Returns a durable workload to the program and the state that it had before its last upgrade, for 24 hours after that. All that was written since is lost, so it asks first. To keep the data, upgrade to the former code instead. The machine of a container image reboots into its former version, and keeps its volumes as they are. The name revert is deprecated.',
     )
     .argument('<workload>')
+    .expects()
     .yes('do not ask; a script needs this')
     .dryRun()
     .json()
-    .action(async (workload: string, { dir, dryRun, yes }: RevertFlags, { output }: Command) => {
+    .action(async (workload: string, flags: RevertFlags, { output }: Command) => {
+      const { dir, dryRun, yes } = flags
+      const args = { workload, ...expectedIn(flags) }
       using taker = await findOrderTaker('revert', workload, dir)
       const { caller, directory } = taker
       await tellLosses(caller, 'revert', workload)
       if (dryRun || !yes) {
-        const preview = await caller.call('revert', { workload, dryRun: true })
+        const preview = await caller.call('revert', { ...args, dryRun: true })
         if (dryRun) return printDryRun(preview, output)
         await confirm(`${answerWith<DryRun>(preview, 'effects').effects.join('.\n')}.`, 'nothing was changed')
       }
-      const status = answerWith<WorkloadStatus>(await caller.call('revert', { workload }), 'id', 'state')
+      const status = answerWith<WorkloadStatus>(await caller.call('revert', args), 'id', 'state')
       const now = status.image
         ? `runs its former image ${status.image.id.slice(0, 12)}`
         : 'has its program and its state from before the upgrade'

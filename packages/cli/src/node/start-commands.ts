@@ -14,6 +14,7 @@ import {
   addShardsFlag,
   type DirectoryFlags,
   type DurableFlags,
+  expectedIn,
   readDurable,
 } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
@@ -73,6 +74,7 @@ export function addStartCommands(program: Command): void {
       'trusted',
       'any',
     ])
+    .expects()
     .json()
     .action(async (words: readonly string[], flags: StartFlags, { output }: Command) => {
       const { dir, id, shards, on, demand, nodeLabels, domain } = flags
@@ -82,7 +84,9 @@ export function addStartCommands(program: Command): void {
       const source = image === undefined ? words[0] : undefined
       if ([source, machine, image].filter((what) => what !== undefined).length !== 1)
         throw usageError('name either a program, or a machine with --machine, or an image with --image')
-      if (source !== undefined && isOnlyName(source, flags) && (await startStopped(source, dir, output))) return
+      if (source !== undefined && isOnlyName(source, flags) && (await startStopped(source, flags, output))) return
+      if (Object.keys(expectedIn(flags)).length > 0)
+        throw usageError('--uid and --expected-node go only with the name of a stopped workload')
       if (shards && source === undefined) throw usageError('--shards is for classes')
       const env = await readEnv(flags)
       if (env && machine !== undefined)

@@ -1,5 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
 import { answerWith, isUnknownOperation } from '../control/call.js'
+import { type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
 import { usageError } from '../errors.js'
 import { explainOldNode, reachMachine } from '../machines/reach-machine.js'
@@ -26,11 +27,12 @@ export function reachForName(operation: string, name: string, directories: reado
 }
 
 /** Lets a stopped workload go on. @returns false if the name is that of a bundled program, and nothing of that name was stopped. */
-export async function startStopped(workload: string, directories: readonly string[], output: Output): Promise<boolean> {
-  const isBundled = BUNDLED.some((name) => name === workload)
+export async function startStopped(workload: string, flags: DirectoryFlags, output: Output): Promise<boolean> {
+  const expected = expectedIn(flags)
+  const isBundled = Object.keys(expected).length === 0 && BUNDLED.some((name) => name === workload)
   const call = async (): Promise<unknown> => {
-    using taker = await reachForName('start', workload, directories)
-    return await taker.caller.call('start', { workload }).catch((error: unknown) => {
+    using taker = await reachForName('start', workload, flags.dir)
+    return await taker.caller.call('start', { workload, ...expected }).catch((error: unknown) => {
       if (isBundled && (isUnknownOperation(error) || isDwcpError(error, 'ERR_CORE_OLDER_NODE'))) return undefined
       return explainOldNode('start NAME', taker)(error)
     })

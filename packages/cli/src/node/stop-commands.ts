@@ -4,7 +4,7 @@ import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { requireDoneBefore } from '../control/done-before.js'
 import { tellLosses } from '../control/loss-notice.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
 import { findOnlyNode } from '../control/running-node.js'
 import { cliError } from '../errors.js'
@@ -51,14 +51,15 @@ export function addStopCommand(program: Command): void {
     )
     .argument('<workload>')
     .parsed('--timeout <duration>', 'how long the guest of a machine gets to shut down (default: 90s)', parseDuration)
+    .expects()
     .json()
-    .action(async (workload: string, { dir, timeout }: DirectoryFlags & { readonly timeout?: number }, { output }: Command) => {
+    .action(async (workload: string, flags: DirectoryFlags & { readonly timeout?: number }, { output }: Command) => {
       using signal = listenForInterruption()
-      using taker = await reachForName('stop', workload, dir)
+      using taker = await reachForName('stop', workload, flags.dir)
       using display = await createProgressDisplay(output)
       display.begin(`stopping ${workload}`)
       const answer = await taker.caller
-        .call('stop', { workload, timeoutMs: timeout }, { signal })
+        .call('stop', { workload, timeoutMs: flags.timeout, ...expectedIn(flags) }, { signal })
         .catch(explainOldNode('stop', taker))
         .catch((error: unknown) => {
           if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
@@ -80,13 +81,15 @@ export function addDeleteDisksCommand(program: Command): void {
     )
     .argument('<machine>')
     .option('--on <node>', 'delete only the disks on this node, such as an old copy of a machine that runs elsewhere')
+    .expects()
     .option('--dry-run', 'only list what would be deleted')
     .yes('do not ask; a script needs this')
     .json()
-    .action(async (workload: string, { dir, on, dryRun = false, yes }: DeleteFlags, { output }: Command) => {
+    .action(async (workload: string, flags: DeleteFlags, { output }: Command) => {
+      const { dir, on, dryRun = false, yes } = flags
       using taker = await (dir.length === 1 ? findOnlyNode(dir, 'which one to ask') : reachFleet(dir))
       const call = (more = {}): Promise<unknown> =>
-        taker.caller.call('delete-disks', { workload, on, ...more }).catch(explainOldNode('delete-disks', taker))
+        taker.caller.call('delete-disks', { workload, on, ...expectedIn(flags), ...more }).catch(explainOldNode('delete-disks', taker))
       await tellLosses(taker.caller, 'delete-disks', workload, on)
       const removal = { unknownCode: 'ERR_CORE_UNKNOWN_WORKLOAD', what: 'delete-disks', subject: workload, details: { on } }
       const unlessDone = (error: unknown): Promise<void> => requireDoneBefore(error, removal, (...words) => taker.caller.call(...words))

@@ -6,7 +6,7 @@ import type { Command } from '../command.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith, printWarning } from '../control/call.js'
 import { printDryRun } from '../control/dry-run.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
 import { cliError, usageError } from '../errors.js'
 import { outputFor } from '../output.js'
 import { addEnvFileFlag, type EnvFlags, readEnv } from './env-flags.js'
@@ -23,6 +23,7 @@ export function addEnvCommands(program: Command): void {
     .description('Changes and lists the settings that a running class reads as env. A change needs no build and no restart.')
   addEnvFileFlag(subcommand(env, 'set', 'change settings, all or none'))
     .argument('[NAME=value...]')
+    .expects()
     .option('--replace', 'delete the settings that are not named')
     .yes('with --replace: do not ask at a terminal')
     .dryRun()
@@ -30,16 +31,29 @@ export function addEnvCommands(program: Command): void {
       const settings = await readEnv({ ...flags, env: pairs })
       if (settings === undefined && !flags.replace) throw usageError('give NAME=value, or a file with --env-file')
       const question = flags.replace ? `Delete all other settings of ${workload}?` : undefined
-      await change('env.set', { workload, settings: settings ?? {}, replace: flags.replace }, flags, `set ${namesOf(settings)}`, question)
+      await change(
+        'env.set',
+        { workload, settings: settings ?? {}, replace: flags.replace, ...expectedIn(flags) },
+        flags,
+        `set ${namesOf(settings)}`,
+        question,
+      )
     })
   subcommand(env, 'delete', 'delete settings')
     .alias('unset')
     .argument('<NAME...>')
+    .expects()
     .yes()
     .dryRun()
     .action(async (workload: string, names: readonly string[], flags: Flags) => {
       const settings = Object.fromEntries(names.map((name) => [name, null]))
-      await change('env.set', { workload, settings }, flags, `has no setting ${names.join(', ')} now`, `Delete ${names.join(', ')}?`)
+      await change(
+        'env.set',
+        { workload, settings, ...expectedIn(flags) },
+        flags,
+        `has no setting ${names.join(', ')} now`,
+        `Delete ${names.join(', ')}?`,
+      )
     })
   subcommand(env, 'list', 'list the names of the settings and secrets, without their values').action((workload: string, flags: Flags) =>
     list(workload, flags, () => true),

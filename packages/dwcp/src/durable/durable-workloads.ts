@@ -15,6 +15,7 @@ import {
 import type { DurableArrivalTarget } from '@dwcp/migration'
 import { Keepers } from '@dwcp/migration/durable'
 import { withKind } from '../fleet/room.js'
+import { isFirstGrant } from '../workloads/crash-recovery.js'
 import { requireNotStopped } from '../workloads/stopped.js'
 import { withBackupHead, withoutBackupHead } from './backup-head.js'
 import { CopyChecks } from './copy-checks.js'
@@ -341,7 +342,8 @@ export class DurableWorkloads implements AsyncDisposable {
     if (!this.#isOwn(grant)) {
       await this.loaded.release(id)
       await this.#remove(id)
-    } else if (grant.epoch === 1 && !grant.active && !this.stores.get(id)) await this.#giveUp(id, 'its process ended')
+    } else if (!grant.active && !this.stores.get(id) && isFirstGrant(this.#parts.journal.get(id)))
+      await this.#giveUp(id, 'its process ended')
     else if (!this.loaded.failures.has(id)) await this.#resume(grant.active ? grant : await ownership.activate(grant))
   }
 

@@ -82,6 +82,7 @@ export async function keepJoined(
         peer = await network.resolve(address, signal)
         if (!isBehindNat(network, peer)) void measureIfSmall(peer, parts)
         network.homes.addSeed(peer)
+        network.joins.send(peer)
         network.greetings.dial(peer)
       } catch (error) {
         failure = error

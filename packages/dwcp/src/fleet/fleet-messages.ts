@@ -166,7 +166,7 @@ type Request =
   | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
 
 type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (
-    | { readonly kind: 'find'; readonly isStarting: boolean }
+    | { readonly kind: 'find'; readonly isStarting: boolean; readonly wantsLast?: boolean }
     | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
     | { readonly kind: 'checkpoint'; readonly ticket: string; readonly lanes?: string; readonly archive?: ArchiveRequest }

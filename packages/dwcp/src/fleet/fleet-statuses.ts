@@ -90,7 +90,9 @@ export class FleetStatuses {
     const owned = new Set(hasGroup ? all.filter(isOwners).map(({ id }) => id) : [])
     const isDouble = (one: PublishedWorkload): boolean =>
       owned.has(one.id) && epochs.get(one.id) === one.epoch && !isOwners(one) && view.metadata(one.node)?.isInGroup === true
-    return all.filter((one) => !isReplaced(one) && !isDouble(one)).map((one) => ({ ...one, status: this.#statusOf(one) }))
+    const listed = all.filter((one) => !isReplaced(one) && !isDouble(one)).map((one) => ({ ...one, status: this.#statusOf(one) }))
+    // The group knows of an end before its node has withdrawn the record, as after a restart.
+    return listed.filter(({ status }) => status !== 'ended')
   }
 
   /** The workloads that are off. One whose disks are moving is also among the published ones, which tell more. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type Member, type Membership, startMembership } from '@dwcp/acp/swim'
-import { disposable, readAddress, SharedAbort, sleepUntilAborted } from '@dwcp/base'
+import { readAddress } from '@dwcp/base'
 import type { Clock, Logger, NodeId, Signer } from '@dwcp/interface'
 import type { Reputation } from '@dwcp/security/reputation'
 import { encode } from '@msgpack/msgpack'
@@ -19,23 +19,15 @@ interface GossipParts {
   readonly signer: Signer | undefined
   /** Whether the trust stores of this node and a peer are still being made equal. */
   readonly isCatchingUp: (peer: NodeId) => boolean
-  /** Whether this node looks for a fleet, as opposed to one that others find or that meets them by a migration. */
-  readonly hasContacts: boolean
-  readonly isMigrating: () => boolean
   readonly reputation: Reputation
   readonly own: Own
   readonly clock: Clock
   readonly logger: Logger
 }
 
-/** A migration begins within this time of its first contact. */
-const JOIN_LOOK_MS = 150
-/** Most migrations over fast links are over after so many looks. */
-const JOIN_LOOKS = 12
-
-/** Starts the membership protocol with the nodes that greet in the name of this fleet, and learns the addresses and homes of all members from it. */
+/** Starts the membership protocol with the nodes that belong to this fleet, and learns the addresses and homes of all members from it. */
 export function startGossip(parts: GossipParts): Membership {
-  const { network, metadata, region, signer, isCatchingUp, hasContacts, isMigrating, reputation, own, clock, logger } = parts
+  const { network, metadata, region, signer, isCatchingUp, reputation, own, clock, logger } = parts
   const { advertised, fleet, greetings, homes, links, peers, transport } = network
   const address = formatAddress(advertised.address)
   const mustWait = (peer: NodeId): boolean => membership.member(peer) === undefined && isCatchingUp(peer)
@@ -78,6 +70,7 @@ export function startGossip(parts: GossipParts): Membership {
     usesHomes: (id) => supports(profiles.get(id), 'homes'),
   }
   advertised.changes.follow((next) => membership.update({ address: formatAddress(next) }))
+  own(membership.onChange(({ id }) => peers.enrol(id)))
   own(membership.onChange(learnHomes))
   own(membership.onChange(learnAddress))
   own(membership.onChange(({ id, state }) => state === 'gone' && links.lose(id)))
@@ -89,21 +82,17 @@ export function startGossip(parts: GossipParts): Membership {
     setBounded(warned, message, true)
   }
   const join = (peer: NodeId): void => void (membership.member(peer)?.state !== 'alive' && membership.join(peer))
-  const closing = new SharedAbort()
-  own(disposable(() => closing.abort()))
-  /** Two lone nodes that meet for a migration become a fleet after it, since that takes each as much work as steering the migration. */
-  const joinAfterMigration = async (peer: NodeId): Promise<void> => {
-    for (let look = 0; look === 0 || (look < JOIN_LOOKS && isMigrating()); look++)
-      await sleepUntilAborted(clock, JOIN_LOOK_MS, closing.signal)
-    if (!closing.signal.aborted) join(peer)
-  }
+  network.joins.follow((peer) => {
+    peers.enrol(peer)
+    if (greetings.fleets.get(peer) === fleet) join(peer)
+  })
   greetings.follow((peer) => {
     const theirs = greetings.fleets.get(peer)
     // A node without gossip connects only for work, and probes the link from its side anyway.
     if (theirs === undefined) return links.use(peer)
     if (theirs !== fleet) return warnOnce(`${peer} is in the fleet ${JSON.stringify(theirs)}, and fleets of different names never merge`)
-    if (hasContacts || membership.members().length > 0) join(peer)
-    else void joinAfterMigration(peer)
+    // A stranger that has been told to join this node begins the gossip itself.
+    if (!peers.isStranger(peer)) join(peer)
   })
   return membership
 }

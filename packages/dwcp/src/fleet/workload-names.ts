@@ -25,12 +25,14 @@ interface NameParts {
 /** In a fleet of up to this many other nodes, all are asked for a name. A larger one asks only those that gossip names. */
 const MAX_ASKED = 16
 const MAX_SEARCHES = 256
+/** A node may claim any epoch, and one that is too high could not grow any more. */
+const LastEpoch = v.object({ lastEpoch: v.pipe(Epoch, v.maxValue(2 ** 40)) })
 const HasCopy = v.object({ copies: v.pipe(v.array(v.unknown()), v.nonEmpty()) })
 
 /** Finds workloads by name, and keeps a name from being used twice. Gossip may be a moment old, so the nodes themselves are asked. */
 export class WorkloadNames {
   readonly #parts: NameParts
-  readonly #starting = new Map<WorkloadId, { isAsking: boolean; lostTo?: NodeId }>()
+  readonly #starting = new Map<WorkloadId, { isAsking: boolean; lostTo?: NodeId; lastEpoch?: number }>()
   readonly #searches = new Map<WorkloadId, Promise<Holder | undefined>>()
 
   constructor(parts: NameParts) {
@@ -39,6 +41,11 @@ export class WorkloadNames {
 
   isStarting(workload: WorkloadId): boolean {
     return this.#starting.has(workload)
+  }
+
+  /** The last epoch that the nodes which were asked know of a name that is held. */
+  lastEpoch(workload: WorkloadId): number {
+    return this.#starting.get(workload)?.lastEpoch ?? 0
   }
 
   /**
@@ -102,7 +109,9 @@ export class WorkloadNames {
     const listed = view.holders(workload)
     const ask = async (node: NodeId): Promise<Holder | undefined> => {
       try {
-        const epoch = await calls.call(node, { kind: 'find', workload, isStarting })
+        const epoch = await calls.call(node, { kind: 'find', workload, isStarting, wantsLast: isStarting })
+        const claim = this.#starting.get(workload)
+        if (claim && v.is(LastEpoch, epoch)) claim.lastEpoch = Math.max(claim.lastEpoch ?? 0, epoch.lastEpoch)
         return v.is(Epoch, epoch) ? { node, epoch } : undefined
       } catch {
         // A silent node may still run what it has published.

@@ -51,6 +51,8 @@ export interface MachineSpec extends MachineOptions {
    * they are. @defaultValue it starts only on the node with its newest disks
    */
   readonly useDisks?: 'blank' | 'force'
+  /** Refuses the start unless it continues the machine with this uid. @defaultValue any machine of that name, or a new one */
+  readonly expectedUid?: string
 }
 
 /** A container image, which runs as a virtual machine (docs/guides/images.md). The options of `run` give its `id` and its `env`. */

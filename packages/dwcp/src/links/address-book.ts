@@ -16,7 +16,7 @@ import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
 /** Remembers where this node and its peers listened last, so that nodes can still reach each other after all were restarted. */
 export interface AddressBook extends AsyncDisposable {
-  /** The nodes that the former process knew. */
+  /** The nodes that the former process knew as part of its fleet. */
   readonly formerNodes: readonly NodeId[]
   /** Calls `open` with the former port if `listen` names none and that port is free. */
   listenAgain<T>(listen: { readonly port?: number } | undefined, open: (port: { readonly port?: number }) => Promise<T>): Promise<T>
@@ -32,7 +32,8 @@ const PEERS_SAVED_AT_ONCE = 16
 const BookSchema = v.object({
   port: v.optional(v.number()),
   peers: v.record(v.string(), v.string()),
-  // Former versions ignore this field.
+  // Former versions ignore these fields.
+  strangers: v.optional(v.array(v.string())),
   homes: v.optional(v.record(v.string(), v.array(v.string()))),
 })
 
@@ -51,7 +52,9 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     const known = peers.nodes().flatMap((node) => peers.lookup(node).map((address) => [node, formatAddress(address)] as const))
     const kept = known.slice(-MAX_PEERS)
     const homes = kept.map(([node]) => [node, peers.homes(node)] as const).filter(([, names]) => names.length > 0)
-    const next = JSON.stringify({ port, peers: Object.fromEntries(kept), ...(homes.length > 0 && { homes: Object.fromEntries(homes) }) })
+    const strangers = kept.flatMap(([node]) => (peers.isStranger(node) ? [node] : []))
+    const more = { ...(homes.length > 0 && { homes: Object.fromEntries(homes) }), ...(strangers.length > 0 && { strangers }) }
+    const next = JSON.stringify({ port, peers: Object.fromEntries(kept), ...more })
     if (next === text) return
     // A power cut must not leave it empty: a member that is given up meanwhile learns that only from those whom it calls.
     await writeFile(`${path}.new`, next, { mode: 0o600, flush: true })
@@ -59,8 +62,9 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     await syncDirectory(directory)
     text = next
   }
+  const formerNodes = Object.keys(former.peers).filter((node) => !former.strangers?.includes(node))
   return {
-    formerNodes: Object.keys(former.peers),
+    formerNodes,
     async listenAgain(listen, open) {
       if (!listen?.port && former.port !== undefined) {
         try {
@@ -72,6 +76,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
       return open({}).catch((error: unknown) => Promise.reject(isSystemError(error, 'EADDRINUSE') ? portInUse(error, listen?.port) : error))
     },
     saveFrom(peers, nodes, self) {
+      for (const node of formerNodes) peers.enrol(node)
       const formerHomes = new Map(Object.entries(former.homes ?? {}))
       for (const node of nodes) {
         const homes = formerHomes.get(node) ?? []

@@ -60,6 +60,8 @@ export interface Network {
   /** The addresses of `join`, without this node's own. */
   readonly seeds: readonly Address[]
   isConnected(peer: NodeId): boolean
+  /** Gets the nodes whose fleets this one is to join, now or when they greet. */
+  readonly joins: Broadcast<NodeId>
   /** Reports each round of dials in which neither a peer's address nor any of its homes has given a session. */
   readonly failedDials: Broadcast<{ readonly peer: NodeId; readonly error: DwcpError }>
   /** Says who gets the sessions of clients. Until then they are ended, and the clients dial again. */
@@ -208,6 +210,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     seeds: seeds.filter((seed) => !isOwn(seed)),
     isConnected,
     failedDials,
+    joins: new Broadcast(),
     serveClients: (serve) => void (serveClient = serve),
     keepSessions: (needs) => void (isNeeded = needs),
     resolve: async (address, signal) => (isOwn(address) ? options.id : nameAt(address, { transport, peers, clock, dialling }, signal)),

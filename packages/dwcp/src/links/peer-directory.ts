@@ -9,6 +9,10 @@ export interface PeerList extends PeerDirectory {
   /** Sets an address that another node has told, unless the configuration has one. */
   learn(node: NodeId, address: Address): void
   nodes(): readonly NodeId[]
+  /** Notes that a node belongs to this one's fleet: it was configured, it is a member, or a workload has moved between the two. */
+  enrol(node: NodeId): void
+  /** Whether it was not enrolled, as the target of a move that was refused. A session with it joins no fleets. */
+  isStranger(node: NodeId): boolean
   /** The relays through which a node can be reached. */
   homes(node: NodeId): readonly NodeId[]
   setHomes(node: NodeId, homes: readonly NodeId[]): void
@@ -20,6 +24,7 @@ export const MAX_HOMES = 2
 export function createPeerList(initial: Readonly<Record<NodeId, Address | string>> = {}): PeerList {
   const addresses = new Map<NodeId, Address>()
   const homes = new Map<NodeId, readonly NodeId[]>()
+  const enrolled = new Set(Object.keys(initial))
   const watchers = new Set<LatestQueue<NodeId>>()
   for (const [node, address] of Object.entries(initial)) addresses.set(node, typeof address === 'string' ? parseAddress(address) : address)
   return {
@@ -37,6 +42,12 @@ export function createPeerList(initial: Readonly<Record<NodeId, Address | string
     learn(node, address) {
       if (!Object.hasOwn(initial, node)) this.set(node, address)
     },
+    enrol(node) {
+      if (enrolled.has(node)) return
+      enrolled.add(node)
+      if (addresses.has(node)) for (const watcher of watchers) watcher.push(node, node)
+    },
+    isStranger: (node) => !enrolled.has(node),
     homes: (node) => homes.get(node) ?? [],
     setHomes(node, given) {
       const next = given.filter((home) => home !== node).slice(0, MAX_HOMES)

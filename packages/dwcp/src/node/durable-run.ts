@@ -109,11 +109,12 @@ async function askOwner(
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {
   const { workload } = launch
+  const [known] = statuses.known(workload)
   const place = {
     id: workload,
-    status: statuses.known(workload)[0]?.status ?? deriveStatus({ state: 'moved' }),
+    status: known?.status ?? deriveStatus({ state: 'moved' }),
     owner,
-    ...withoutUndefined({ address: network.peers.lookup(owner)[0] }),
+    ...withoutUndefined({ uid: known?.uid, address: network.peers.lookup(owner)[0] }),
   }
   try {
     const answer = await calls.call(owner, { kind: 'program', workload }, signal)

@@ -5,7 +5,6 @@ import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport }
 import type { Reputation } from '@dwcp/security/reputation'
 import type { FleetMigrationReport, NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
-import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
@@ -214,23 +213,16 @@ export class Mover {
   async #announce(workload: WorkloadId, target: NodeId, signal: AbortSignal | undefined, asksFirst: boolean): Promise<void> {
     const { network, room, view } = this.#parts
     const uses = this.#parts.table.programs.usesOf(workload)
-    if (uses.length > 0 && view.supports(target, 'effect-checks'))
-      await this.#parts.scheduler.ask(target, { kind: 'effects', workload, uses }, signal)
     const needs = room.needsOf(workload)
-    if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
+    if (asksFirst || uses.length > 0 || !isDeepStrictEqual(needs, NO_NEEDS)) {
       // Only a node's greeting tells whether it understands the question.
       const { fleet, greetings } = network
       const isKnown = (): boolean => view.isMember(target) || greetings.fleets.has(target)
       if (!isKnown()) greetings.dial(target)
       await view.until(isKnown, GREETING_WAIT_MS)
-      if (needs.domain === 'trusted') {
-        // Only its record tells whether the node would keep the demand.
-        await view.until(() => view.isMember(target), GREETING_WAIT_MS)
-        const why = whyUnable(view.metadata(target)?.kinds, needs)
-        if (why !== undefined) throw noRoom(workload, { [target]: why })
-      }
-      if (view.isMember(target) || greetings.fleets.get(target) === fleet)
-        await this.#parts.scheduler.ask(target, { kind: 'expect', workload, needs }, signal)
+      if (!view.isMember(target) && greetings.fleets.get(target) !== fleet) return
+      if (uses.length > 0) await this.#parts.scheduler.ask(target, { kind: 'effects', workload, uses }, signal)
+      await this.#parts.scheduler.ask(target, { kind: 'expect', workload, needs }, signal)
     }
   }
 
@@ -273,6 +265,10 @@ export class Mover {
           },
         })
         .catch((error: unknown) => Promise.reject(this.#reworded(error, workload.id, target)))
+        .then((report) => {
+          this.#parts.network.joins.send(target)
+          return report
+        })
     })
   }
 }

@@ -183,6 +183,16 @@ export function openFleet(
   const names = new WorkloadNames({ self: options.id, view, calls, news, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
   const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
+  const { former } = runtime
+  former.lastEpoch = (workload) => names.lastEpoch(workload)
+  // A machine that is off still exists, so this node must remember where it went.
+  former.mayForget = (workload) => migrator.phase(workload) === undefined && disks.heardOf(workload).all.length === 0
+  const inquireIfWithdrawn = ({ key, owner, value }: { readonly key: string; readonly owner: NodeId; readonly value?: unknown }): void => {
+    const workload = value === undefined && owner !== options.id ? /^(?:workloads|disks)\/(.+)/s.exec(key)?.[1] : undefined
+    if (workload !== undefined && table.location(workload) !== undefined && former.mayForget(workload)) void former.inquire(workload)
+  }
+  // The owner may be down by the time that the name is wanted again.
+  if (group === undefined) own(sources.shared.onChange(inquireIfWithdrawn))
   const statuses = new FleetStatuses({
     ...runtime,
     self: options.id,

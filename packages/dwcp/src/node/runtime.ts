@@ -14,6 +14,7 @@ import {
   type Workload,
   type WorkloadId,
 } from '@dwcp/interface'
+import type { FormerWorkloads } from '@dwcp/migration'
 import {
   type Arrival,
   createJournalOwnership,
@@ -49,6 +50,7 @@ import { Standbys } from '../scheduling/standbys.js'
 import { WorkloadUids } from '../workload-uids.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
 import { deleteEndedBaselines } from '../workloads/ended-baselines.js'
+import { freeName } from '../workloads/free-name.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
 import type { NodeCounter } from '../workloads/node-counts.js'
 import { openPausedCopies } from '../workloads/paused-copies.js'
@@ -92,6 +94,8 @@ export interface Runtime extends AsyncDisposable {
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
   readonly uids: WorkloadUids
+  /** What the journal asks about earlier workloads of a name. The fleet fills in what it knows. */
+  readonly former: FormerWorkloads
   readonly queue: NodeQueue
   readonly durable: LazyDurable
   readonly migrator: Migrator
@@ -125,7 +129,12 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   const { advisor, links, peers, transport } = network
   const { id, dataDirectory } = options
   const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
-  const ownership = group?.ownership ?? own(createJournalOwnership(id, { journal, transport, clock, logger }))
+  const former: Runtime['former'] = {
+    lastEpoch: () => 0,
+    mayForget: () => false,
+    inquire: (workload) => freeName(workload, { self: id, migrator, ownership }).catch(() => undefined),
+  }
+  const ownership: OwnershipLedger = group?.ownership ?? own(createJournalOwnership(id, { journal, transport, former, clock, logger }))
   const common = { self: id, journal, ownership, closing, clock, logger, onChange }
   const hasDisks = (workload: WorkloadId): boolean => kinds.find(room.needsOf(workload).kind)?.disks !== undefined
   const uids: WorkloadUids = new WorkloadUids({
@@ -206,6 +215,8 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     durableTarget: async (source, kind) => (await durable.open()).target(source, kind),
     onArrived: async ({ workload, grant, from }) => {
       sources.set(workload, from)
+      // The source begins the gossip when it is done, so that the two do not share their processors with that.
+      peers.enrol(from)
       // A source of 3.4.0 announces no uid.
       room.restore(workload.id, uids.withUid(room.needsOf(workload.id), grant.keepers !== undefined || hasDisks(workload.id)))
       context.counter.arrived(workload.id, from)
@@ -236,6 +247,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     ownership,
     table,
     uids,
+    former,
     queue,
     durable,
     migrator,

@@ -177,8 +177,13 @@ export class Scheduler {
 
   /** Waits a moment for the fleet's news that a workload runs on a node. */
   async awaitNews(workload: WorkloadId, node: NodeId): Promise<void> {
-    const { view } = this.#parts
-    await view.until(() => !view.isMember(node) || view.holders(workload).some((holder) => holder.node === node), NEWS_WAIT_MS)
+    const { network, view } = this.#parts
+    // The target of a move may be about to become a member.
+    const isJoining = (): boolean => view.member(node) === undefined && network.greetings.fleets.get(node) === network.fleet
+    await view.until(
+      () => !(view.isMember(node) || isJoining()) || view.holders(workload).some((holder) => holder.node === node),
+      NEWS_WAIT_MS,
+    )
   }
 }
 

@@ -52,7 +52,7 @@ import { prepareProgramParts } from './node-programs.js'
 import { serveRequests } from './node-requests.js'
 import { watchWarnings } from './node-warnings.js'
 import { RecoveryNotes } from './recovery-notes.js'
-import { openRuntime, type Runtime } from './runtime.js'
+import { openRuntime } from './runtime.js'
 import { Survivors } from './survivors.js'
 
 /** How long a closing node waits for the records of its last jobs. */
@@ -222,10 +222,8 @@ async function openParts(
   }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
-  const opened: { runtime?: Runtime; jobs?: { idle(): Promise<void> } } = {}
-  const isMigrating = (): boolean => opened.runtime?.migrator.isBusy() === true
-  const hasContacts = contacts().length + formerContacts.length > 0 || group !== undefined
-  const membership = startGossip({ ...gossip, network, isCatchingUp, hasContacts, isMigrating, metadata: metadataOf(context), own })
+  const opened: { jobs?: { idle(): Promise<void> } } = {}
+  const membership = startGossip({ ...gossip, network, isCatchingUp, metadata: metadataOf(context), own })
   const explain = (peer: NodeId, error: DwcpError | undefined): string =>
     whyUnreachable(peer, error, { transport, membership, peers, hasTls: !!tls })
   const reach = own(new Reach({ network, membership, explain, clock, logger }))
@@ -250,7 +248,6 @@ async function openParts(
   // A move that is settled while the node closes still records its end.
   own({ [Symbol.asyncDispose]: async () => opened.jobs && unlessLate(clock, JOBS_END_MS, opened.jobs.idle()) })
   const runtime = own(await openRuntime(context, journal, hooks))
-  opened.runtime = runtime
   const published = shared.system.ownedMap('fleet')
   const local = own(new LocalDisks({ ...context, ...runtime }, published))
   await local.readAll()

@@ -56,7 +56,8 @@ const PeerRequest = v.object({
 
 const CALLER = 'principal user role tenant trace signal keepsJob onEvent onWarning isStrict query'
 /** These arguments only name things. All others may hold a secret or a payload. */
-const AUDITED = 'workload id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
+const AUDITED =
+  'workload uid expectedNode id name machine program on to node domain add learn remove protocol force key prefix map file role'.split(' ')
 
 interface Call {
   readonly name: string

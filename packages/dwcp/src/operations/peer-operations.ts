@@ -22,11 +22,15 @@ import { PEER_SECURITY } from './security-operations.js'
 /** The calls with which nodes place workloads together, by their names on the wire. Only other nodes make them. */
 export const PEER_OPERATIONS: Operations = {
   find: operation({
-    summary: 'Gives the epoch of a workload of this node, or 0 if it is starting or arriving.',
+    summary:
+      'Gives the epoch of a workload of this node, or 0 if it is starting or arriving. Otherwise `wantsLast` gets the last epoch of that name.',
     right: 'view',
-    args: v.object({ workload: Name, isStarting: v.boolean() }),
-    result: v.optional(Epoch),
-    handle: async ({ workload, isStarting }, context) => context.fleet.names.answer(workload, peerOf(context), isStarting),
+    args: v.object({ workload: Name, isStarting: v.boolean(), wantsLast: v.optional(v.boolean()) }),
+    result: v.optional(v.union([Epoch, v.object({ lastEpoch: Epoch })])),
+    async handle({ workload, isStarting, wantsLast }, context) {
+      const last = wantsLast ? context.runtime.ownership.known(workload) : undefined
+      return context.fleet.names.answer(workload, peerOf(context), isStarting) ?? (last && { lastEpoch: last.epoch })
+    },
   }),
 
   program: operation({

@@ -107,6 +107,9 @@ function previousOwner(record: OwnershipRecord): NodeId | undefined {
   return record.state === 'held' && !record.active ? record.givenBy : undefined
 }
 
+/** Whether this node has created the workload itself, as opposed to having been given it. */
+export const isFirstGrant = (record: OwnershipRecord | undefined): boolean => record?.state === 'held' && record.givenBy === undefined
+
 /** The other nodes in a journal: those that got a workload from this node, or gave one to it. */
 export function nodesIn(journal: Journal): ReadonlySet<NodeId> {
   const others = journal.records().flatMap((record) => {

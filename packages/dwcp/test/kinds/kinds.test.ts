@@ -82,7 +82,9 @@ test('a workload of another kind starts, moves and drains among the nodes that h
 
   memoryOn(a, 'w').exit({ kind: 'exited', reason: 'it has shut down' })
   await eventually(() =>
-    expect(a.workloads()).toEqual([{ id: 'w', status: 'ended', state: 'ended', epoch: 3, reason: 'it has shut down', cause: 'exited' }]),
+    expect(a.workloads()).toEqual([
+      { id: 'w', uid: expect.any(String), status: 'ended', state: 'ended', epoch: 3, reason: 'it has shut down', cause: 'exited' },
+    ]),
   )
   await a.run({ kind: 'memory', id: 'w', pages: 1 })
   memoryOn(a, 'w').exit({ kind: 'failed', error: new DwcpError('ERR_WORKLOAD_FAILED', 'it broke') })

@@ -23,7 +23,7 @@ describe.each([false, true])('with a group: %s', (isGroup) => {
     expect(await stop(b)).toEqual({ node: 'a', outcome: 'plug pulled' })
     expect(await stop(b)).toEqual({ node: 'a', outcome: 'was off' })
     expect(b.node.fleet.off()).toEqual([
-      { id: 'vm', node: 'a', status: 'stopped', kind: 'qemu', isStopped: true, sizeBytes: expect.any(Number) },
+      { id: 'vm', uid: expect.any(String), node: 'a', status: 'stopped', kind: 'qemu', isStopped: true, sizeBytes: expect.any(Number) },
     ])
     await expect(start(a, { on: 'b' })).rejects.toMatchObject(refusal(/newest disks of vm are on a/))
     for (const options of [{}, { on: 'auto' }]) {

@@ -243,7 +243,11 @@ test('the snapshot on a node that was silent at a deletion does not pass for one
   await a.restart()
   await expect.poll(() => heir.node.fleet.nodes('a')[0]?.state, SOON).toBe('alive')
   await expect.poll(() => list(heir), SOON).toMatchObject([{ name: 'old', isOfFormerDisks: true }])
-  expect(await call(heir, 'restore', { name: 'old' })).toMatchObject({ notes: [expect.stringContaining('of an earlier machine')] })
+  const refusal = { message: expect.stringContaining('of an earlier machine'), details: { reason: 'other-machine' } }
+  await expect(call(heir, 'restore', { name: 'old' })).rejects.toMatchObject(refusal)
+  await expect(call(heir, 'clone', { name: 'old', as: 'twin' })).rejects.toMatchObject(refusal)
+  await call(heir, 'take', { name: 'old' })
+  expect(await call(heir, 'restore', { name: 'old' })).toMatchObject({ isRunning: true })
 })
 
 test('a tenant learns that its snapshot is damaged, and not where the node keeps it', OPTIONS, async () => {

@@ -36,7 +36,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'delete-disks': ['dryRun', 'uid', 'expectedNode'],
   'snapshot.take': ['key', 'uid', 'expectedNode'],
   'snapshot.restore': ['key', 'dryRun', 'uid', 'expectedNode'],
-  'snapshot.delete': ['dryRun'],
+  'snapshot.delete': ['dryRun', 'uid', 'expectedNode'],
   'snapshot.clone': ['key', 'uid', 'expectedNode'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],

@@ -17,7 +17,7 @@ import type { Journal } from './journal.js'
 import { KnownRecords } from './known-records.js'
 import { carriedFields, firstRecordOf, type OwnershipRecord } from './ownership-record.js'
 import { OwnershipSource } from './ownership-source.js'
-import { OwnershipTarget } from './ownership-target.js'
+import { type FormerWorkloads, OwnershipTarget } from './ownership-target.js'
 import { DURABLE_LINEAGE, describe, grantOf, type Held, requireHeld } from './workload-grant.js'
 
 /** The journal and the transport that ownership uses, and its time limits. */
@@ -32,6 +32,8 @@ export interface JournalOwnershipOptions {
   readonly inquiryTimeoutMs?: number
   /** The most workloads of which this node knows only that it refused them. One more makes it forget the oldest. @defaultValue 16384 */
   readonly maxRefusedUnknown?: number
+  /** With this, the end of a workload is told to the node that has given it, and a reused name gets higher epochs on all nodes. */
+  readonly former?: FormerWorkloads
 }
 
 /**
@@ -49,7 +51,7 @@ export function createJournalOwnership(
   checkString('self', self)
   checkObject('options', options)
   const { journal, transport, clock = systemClock, logger = silentLogger, maxRefusedUnknown: maxRefusedOnly = 16_384 } = options
-  const { transferTimeoutMs = 30_000, inquiryTimeoutMs = 2_000 } = options
+  const { former, transferTimeoutMs = 30_000, inquiryTimeoutMs = 2_000 } = options
   checkObject('journal', journal, 'get', 'write')
   checkObject('transport', transport, 'send', 'receive')
   checkPositive('transferTimeoutMs', transferTimeoutMs, { max: TIMER_MS_MAX })
@@ -58,7 +60,7 @@ export function createJournalOwnership(
   const records = new KnownRecords({ journal, clock, logger, maxRefusedOnly })
   /** Runs the operations on each workload one after the other. */
   const queue = new KeyedSerialQueue<WorkloadId>()
-  const target = new OwnershipTarget(self, records, queue)
+  const target = new OwnershipTarget(self, records, queue, former)
   const requestClient = createRequestClient({
     transport,
     channel: 'ownership',
@@ -101,7 +103,9 @@ export function createJournalOwnership(
             details: { workload, reason: 'name-taken' },
           })
         }
-        const first = firstRecordOf(record, { workload, lineage: `${durable ? DURABLE_LINEAGE : ''}${crypto.randomUUID()}`, epoch: 1 })
+        // An order for an epoch of a former workload must not fit this one.
+        const epoch = 1 + Math.max(record?.epoch ?? 0, former?.lastEpoch(workload) ?? 0)
+        const first = firstRecordOf(record, { workload, lineage: `${durable ? DURABLE_LINEAGE : ''}${crypto.randomUUID()}`, epoch })
         return writeHeld({ state: 'held', ...first, active: false, attempts: 0 })
       }),
     transfer: (workload, expectEpoch, to, { signal } = {}) =>
@@ -115,6 +119,10 @@ export function createJournalOwnership(
         const isThere = record?.state === 'moved' && record.owner === owner && record.epoch === epoch
         const ended = isThere ? record : requireHeld(records, workload, epoch)
         await records.writeEventually({ state: 'ended', ...carriedFields(ended), reason: reason.slice(0, 4096) })
+        if (former === undefined || ended.state !== 'held' || !ended.active || ended.givenBy === undefined) return
+        const question = { question: 'ended', workload, lineage: ended.lineage, reason: reason.slice(0, 4096) }
+        // Best effort: that node asks this one before it uses the name again.
+        requestClient.request(ended.givenBy, question, { timeoutMs: inquiryTimeoutMs }).catch(() => undefined)
       }),
     async *hold(grant, { signal } = {}) {
       await untilLost(grant, signal)

@@ -45,6 +45,8 @@ export type OwnershipQuestion =
   | { readonly question: 'offer'; readonly workload: WorkloadId; readonly attempt: Attempt }
   | { readonly question: 'inquire'; readonly workload: WorkloadId; readonly attempt: Attempt }
   | { readonly question: 'return'; readonly workload: WorkloadId; readonly lineage: string; readonly epoch: number }
+  /** Tells the node from which a workload has come that it has ended. */
+  | { readonly question: 'ended'; readonly workload: WorkloadId; readonly lineage: string; readonly reason: string }
 
 export interface OwnershipAnswer {
   readonly outcome: 'accepted' | 'refused' | 'returned' | 'active' | 'stale'
@@ -82,6 +84,7 @@ export const parseQuestion: Parser<OwnershipQuestion> = parserOf(
     v.strictObject({ question: v.literal('offer'), workload: Name, attempt: AttemptSchema }),
     v.strictObject({ question: v.literal('inquire'), workload: Name, attempt: AttemptSchema }),
     v.strictObject({ question: v.literal('return'), workload: Name, lineage: Name, epoch: Asked }),
+    v.strictObject({ question: v.literal('ended'), workload: Name, lineage: Name, reason: Reason }),
   ]),
 )
 

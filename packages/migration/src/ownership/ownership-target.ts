@@ -16,6 +16,16 @@ import { describe, grantOf, type Held } from './workload-grant.js'
 
 type AwaitOptions = Parameters<OwnershipLedger['awaitGrant']>[1]
 
+/** What a node knows beyond its journal about the earlier workloads of a name. */
+export interface FormerWorkloads {
+  /** The last epoch that other nodes have told of a name that is being taken. */
+  lastEpoch(workload: WorkloadId): number
+  /** Whether the owner's word that a workload has ended may replace the record of where it went. */
+  mayForget(workload: WorkloadId): boolean
+  /** Asks whether the workload that was given away under this name has ended, and records that. It never rejects. */
+  inquire(workload: WorkloadId): Promise<void>
+}
+
 interface Waiter extends AwaitOptions {
   granted(grant: Grant): void
 }
@@ -25,10 +35,12 @@ export class OwnershipTarget {
   readonly #self: NodeId
   readonly #records: KnownRecords
   readonly #queue: KeyedSerialQueue<WorkloadId>
+  readonly #former: FormerWorkloads | undefined
   readonly #waiters = new Map<WorkloadId, Waiter>()
 
   /** @param queue - Runs the operations on each workload one after the other, also those of the source's side. */
-  constructor(self: NodeId, records: KnownRecords, queue: KeyedSerialQueue<WorkloadId>) {
+  constructor(self: NodeId, records: KnownRecords, queue: KeyedSerialQueue<WorkloadId>, former: FormerWorkloads | undefined) {
+    this.#former = former
     this.#self = self
     this.#records = records
     this.#queue = queue
@@ -64,6 +76,7 @@ export class OwnershipTarget {
     const { workload } = question
     if (question.question === 'offer') return this.#answerOffer(from, workload, question.attempt)
     if (question.question === 'return') return this.#queue.run(workload, () => this.#answerReturn(from, question))
+    if (question.question === 'ended') return this.#queue.run(workload, () => this.#noteEnd(from, question))
     return this.#queue.run(workload, () => this.#acceptedOrRefused(workload, question.attempt, 'the source withdrew the offer'))
   }
 
@@ -79,6 +92,8 @@ export class OwnershipTarget {
       !isRefused(this.#records.get(workload), attempt)
     ) {
       try {
+        const before = this.#records.get(workload)
+        if (before?.state === 'moved' && before.lineage !== attempt.lineage && before.owner !== from) await this.#former?.inquire(workload)
         consents = await waiter.consent()
         reason = consents ? 'it no longer expects this workload' : 'it could not verify the state it received'
       } catch (error) {
@@ -110,6 +125,14 @@ export class OwnershipTarget {
     if (hasReached(record, attempt)) return { outcome: 'accepted' }
     if (!isRefused(record, attempt)) await this.#records.write(withRefusal(record, workload, attempt))
     return { outcome: 'refused', reason: reason.slice(0, 4096) }
+  }
+
+  async #noteEnd(from: NodeId, { lineage, reason, workload }: Extract<OwnershipQuestion, { question: 'ended' }>): Promise<OwnershipAnswer> {
+    const record = this.#records.get(workload)
+    if (record?.state !== 'moved' || record.owner !== from || record.lineage !== lineage || !this.#former?.mayForget(workload))
+      return { outcome: 'stale' }
+    await this.#records.writeEventually({ state: 'ended', ...carriedFields(record), reason })
+    return { outcome: 'accepted' }
   }
 
   async #answerReturn(from: NodeId, question: Extract<OwnershipQuestion, { question: 'return' }>): Promise<OwnershipAnswer> {

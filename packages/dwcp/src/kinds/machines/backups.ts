@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId } from '@dwcp/interface'
+import { DwcpError, type NodeId, uidOfDisks } from '@dwcp/interface'
 import type { MachineBackups } from '../../extensions/backup-types.js'
 import type { Checkpoints } from '../../fleet/checkpoints.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
@@ -54,7 +54,8 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...wanted })
       const clone = original !== workload && disks.heardOf(original).all.length > 0 ? { others: disks.newest() } : undefined
       const options = { replaces, signal, clone, original: disks.newest().find(({ id }) => id === original) }
-      const notes = await store.restore(workload, archives, { ...options, ...(inPlace && { inPlace: { noteFor, turnOff } }) })
+      const [uid] = [...newest.filter(({ node }) => node === self), ...newest, ...all].map(uidOfDisks)
+      const notes = await store.restore(workload, archives, { ...options, ...(inPlace && { inPlace: { noteFor, turnOff, uid } }) })
       await disks.local.read(workload)
       return notes
     },

@@ -1,6 +1,14 @@
 import type { Group } from '@dwcp/acp'
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type BootOrder, decodeEnding, type HostingDriver, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
+import {
+  type BootOrder,
+  decodeEnding,
+  type HostingDriver,
+  type NodeId,
+  uidOfDisks,
+  type WorkloadId,
+  type WorkloadSpec,
+} from '@dwcp/interface'
 import * as v from 'valibot'
 import {
   type DiskRecord,
@@ -19,6 +27,7 @@ import { NEWS_WAIT_MS } from '../../limits.js'
 import type { PeerDomains } from '../../links/peer-domains.js'
 import { membersOf } from '../../membership/group-members.js'
 import { backupInWords, type Rulebook } from '../../rulebook.js'
+import { requireExpected } from '../../workload-uids.js'
 import type { Problem } from '../../workloads/health-types.js'
 import { type BootFacts, chooseBoot, chooseHome, chooseNewest } from './boot-choice.js'
 import { type DiskCase, disksError, errorOf, remediesOf } from './boot-refusals.js'
@@ -244,13 +253,24 @@ export class FleetDisks {
     const survey = await this.survey(workload)
     const choice = chooseBoot(this.#factsOf(launch, survey), this.#self, use)
     if ('why' in choice) throw errorOf(choice, this.#caseOf(workload, survey))
+    const uid = await this.#uidToKeep(workload, survey, use)
+    requireExpected({ workload, uid: v.parse(v.optional(v.string()), launch.fields['expectedUid']) }, { node: this.#self, uid })
     const own = use === undefined ? survey.newest.find(({ node, sizeBytes }) => node === this.#self && sizeBytes > 0) : undefined
     const silent = await (own && this.unheardHostsOf(own))
-    if (silent === undefined) return { ...choice, note: startNote(needs) }
+    if (silent === undefined) return { ...choice, ...withoutUndefined({ uid }), note: startNote(needs) }
     // All have answered meanwhile, and what they have told may change the choice.
     if (silent.length === 0) return this.#bootOrder(launch)
     const advice = `start that node, or boot the disks on ${this.#self} with --force-disks`
     throw disksError(workload, `${workload} may have got newer disks on ${silent.join(', ')}, from which no answer has come: ${advice}`)
+  }
+
+  /** The uid of the machine that a boot continues. One without disks ends when it goes off, unless it was stopped or cut off. */
+  async #uidToKeep(workload: WorkloadId, { all, newest }: DiskSurvey, use: ReturnType<typeof useDisksOf>): Promise<string | undefined> {
+    const here = all.find(({ node }) => node === this.#self)
+    const disks = use === 'blank' ? (newest.find((one) => one === here) ?? newest[0]) : (here ?? newest[0])
+    if (disks !== undefined) return uidOfDisks(disks)
+    const stored = use === undefined ? await this.local.stored(workload) : undefined
+    return stored?.disks.standing === 'own' && (stored.disks.wasCutOff || stored.note.isToStart) ? uidOfDisks(stored.disks) : undefined
   }
 
   /**
@@ -280,10 +300,7 @@ export class FleetDisks {
       const report = await move(true)
       // Best effort: the target gives the ownership up by itself a moment later.
       await calls.call(report.to, { kind: 'rest', workload }).catch(() => undefined)
-      await view.until(
-        () => !view.isMember(report.to) || this.off().some(({ id, node }) => id === workload && node === report.to),
-        NEWS_WAIT_MS,
-      )
+      await view.until(() => this.off().some(({ id, node }) => id === workload && node === report.to), NEWS_WAIT_MS)
       return { ...report, isOff: true }
     } finally {
       this.local.moving.delete(workload)

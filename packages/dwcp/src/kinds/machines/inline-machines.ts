@@ -76,9 +76,10 @@ async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Opt
 
 /** The result of a start that has found its machine on. */
 function asFound(running: PublishedWorkload, changed: v.InferOutput<typeof Changed>): StartedWorkload {
-  const { epoch, id, node: owner, status = 'running' } = running
+  const { epoch, id, node: owner, status = 'running', uid } = running
   return {
     id,
+    ...withoutUndefined({ uid }),
     kind: MACHINE_KIND,
     status,
     state: 'running',
@@ -91,7 +92,7 @@ function asFound(running: PublishedWorkload, changed: v.InferOutput<typeof Chang
 
 /** The advice for any workload is to end it, which pulls the plug of a machine. */
 function withAdvice(error: unknown, running: PublishedWorkload | undefined): unknown {
-  if (running?.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return error
+  if (running?.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') || error.details['reason'] === 'other-uid') return error
   return nameTaken(
     running.id,
     `it is on ${running.node}${running.durable ? ' and is durable' : ' and is not durable'}; stop it first`,

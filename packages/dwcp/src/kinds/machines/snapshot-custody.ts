@@ -11,6 +11,7 @@ import {
   type SnapshotFile,
   type SnapshotStore,
   type StoredBytes,
+  uidOfDisks,
   type WorkloadId,
 } from '@dwcp/interface'
 import type { Migrator } from '@dwcp/migration'
@@ -89,8 +90,8 @@ export async function* afterMoves(bytes: StoredBytes, { clock, migrator }: Moves
 }
 
 /** Whether a snapshot was taken of these disks, or of those that they replace. */
-export const belongsTo = ({ identity, workload }: Snapshot, disks: NodeDisks): boolean =>
-  disks.id === workload && (disks.identity === identity || disks.replaces.includes(identity))
+export const belongsTo = ({ identity, workload }: Pick<Snapshot, 'identity' | 'workload'>, disks: NodeDisks): boolean =>
+  disks.id === workload && (uidOfDisks(disks) === uidOfDisks({ identity }) || disks.replaces.includes(identity))
 
 /**
  * Looks after the snapshots on this node: it verifies them, and hands them to the node that has their machine. It stores nothing, since

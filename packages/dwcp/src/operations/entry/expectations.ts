@@ -19,7 +19,7 @@ interface Order {
   readonly newArguments?: readonly string[]
   readonly forwarding?: object
   readonly expects?: 'here' | 'by itself'
-  handle(args: unknown, context: never): Promise<unknown>
+  handle(args: unknown, context: OperationParts & { readonly expected?: Expected | undefined }): Promise<unknown>
 }
 
 export const EXPECTATIONS: Readonly<Record<'uid' | 'expectedNode', v.OptionalSchema<v.GenericSchema<string>, undefined>>> = {
@@ -32,7 +32,6 @@ const Given = v.object({ workload: v.string(), epoch: v.optional(v.number()), ..
 export function withExpectations<Entry extends Order>(entry: Entry): Entry {
   const { args, forwarding, newArguments = [], expects = forwarding && 'here' } = entry
   if (expects === undefined || !isObjectSchema(args)) return entry
-  const handle: Order['handle'] = entry.handle
   return {
     ...entry,
     args: v.object({ ...args.entries, ...EXPECTATIONS }),
@@ -40,10 +39,10 @@ export function withExpectations<Entry extends Order>(entry: Entry): Entry {
     async handle(given: unknown, context: OperationParts) {
       const { epoch, ...expected } = v.parse(Given, given)
       const rest = withoutExpectations(given)
-      if ((expected.uid ?? expected.expectedNode ?? epoch) === undefined) return Reflect.apply(handle, entry, [rest, context])
+      if ((expected.uid ?? expected.expectedNode ?? epoch) === undefined) return entry.handle(rest, context)
       using _pinned = expects === 'here' ? context.runtime.uids.pin(expected.workload) : undefined
       if (expects === 'here') await requireAsExpected(expected, context)
-      return await Reflect.apply(handle, entry, [rest, { ...context, expected }])
+      return await entry.handle(rest, { ...context, expected })
     },
   }
 }

@@ -1,5 +1,5 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Epoch, type Origin } from '../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../limits.js'
@@ -7,6 +7,12 @@ import { deriveStatus, LOST_IN_WORDS, statusInWords, type WorkloadStatus } from 
 import { DryRunSchema, isDryRun } from './dry-run.js'
 import { EXPECTATIONS, expectationsFor, withoutExpectations } from './expectations.js'
 import { type Carrier, type Operation, type OperationContext, operationError } from './operation.js'
+
+interface Namesake {
+  readonly node: NodeId
+  readonly uid?: string
+  readonly isOff?: boolean
+}
 
 const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch), ...EXPECTATIONS })
 
@@ -47,7 +53,7 @@ export async function forwardOrHandle(
     context.runtime.table.has(workload) || forwarding.needsNoOwner?.(workload, context)
       ? node.id
       : ((await forwarding.inPlaceOfOwner?.(workload, context)) ??
-        (await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))))
+        (await unlessAborted(signal, findOwner(workload, { ...context, expected }, forwarding.isForOff))))
   let result: unknown
   if (owner === node.id) result = await carrier.here((own) => handleAsOwner(entry, args, own))
   else {
@@ -82,8 +88,17 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
   const unknown = (reason: string, message: string, known?: Pick<WorkloadStatus, 'status'>): DwcpError =>
     new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, reason, ...(known && { status: known.status }) } })
   const namesakes = await findNamesakes(workload, context)
-  if (namesakes.length > 1)
-    throw unknown('ambiguous', `${namesakes.join(' and ')} each run a workload named ${workload}: run the command on the right one`)
+  if (namesakes.length > 1) {
+    const { expectedNode, uid } = context.expected ?? {}
+    const isMeant = (one: Namesake): boolean =>
+      (uid ?? expectedNode) === undefined
+        ? one.node === context.node.id
+        : (uid ?? one.uid) === one.uid && (expectedNode ?? one.node) === one.node
+    const [meant, ...others] = namesakes.filter(isMeant)
+    if (meant !== undefined && others.length === 0 && (isForOff || !meant.isOff)) return meant.node
+    const nodes = namesakes.map(({ isOff, node }) => (isOff ? `${node}, where it is off,` : node)).join(' and ')
+    throw unknown('ambiguous', `${nodes} each have a workload named ${workload}: run the command on the right one, or name its uid`)
+  }
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
   // An owner that cannot load a workload does not list it, and still takes `end` and `revive` for it.
@@ -107,16 +122,24 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
   throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last, status, reason: 'unreachable' } })
 }
 
-/** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */
-async function findNamesakes(workload: WorkloadId, { fleet: { calls, view }, context }: OperationContext): Promise<readonly NodeId[]> {
+/** Fleets that have become one may each have used a name, and an order must not hit the wrong workload. Machines that are off count too. */
+async function findNamesakes(
+  workload: WorkloadId,
+  { fleet: { calls, disks, view }, context }: OperationContext,
+): Promise<readonly Namesake[]> {
   if (context.group !== undefined) return []
-  const listed = view.workloads().filter(({ id, migration }) => id === workload && migration === undefined)
-  if (listed.length < 2) return []
+  const listed = view.workloads().filter(({ id }) => id === workload)
+  const off = disks
+    .heardOf(workload)
+    .newest.filter((one) => one.isOff && !listed.some(({ node, uid }) => node === one.node || uid === uidOfDisks(one)))
+    .map((one) => ({ node: one.node, uid: uidOfDisks(one), isOff: true }))
+  const running = listed.filter(({ migration }) => migration === undefined || off.length > 0)
+  if (running.length + off.length < 2) return []
   const isThere = async (node: NodeId): Promise<boolean> =>
     calls.call(node, { kind: 'find', workload, isStarting: false }).then(
       (epoch) => v.is(Epoch, epoch),
       () => true,
     )
-  const answers = await Promise.all(listed.map(({ node }) => isThere(node)))
-  return listed.filter((_, at) => answers[at]).map(({ node }) => node)
+  const answers = await Promise.all(running.map(({ node }) => isThere(node)))
+  return [...running.filter((_, at) => answers[at]), ...off]
 }

@@ -119,7 +119,7 @@ export async function restoreMachine(
       definition &&= await definitionFor(archive.head, site, own, options)
     }
     const note = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
-    const lineage = { id, ...nextGeneration(present?.lineage, replaces), ...withoutUndefined({ note }) }
+    const lineage = { id, ...nextGeneration(present?.lineage, replaces, inPlace?.uid), ...withoutUndefined({ note }) }
     if (definition !== undefined) await adopt(files, present ? { ...definition, durable: present.durable } : definition, head, lineage)
   } catch (error) {
     for (const path of files.presentDisks()) await rm(path)

@@ -1,5 +1,5 @@
 // Which disks a directory has. The mark beside this says whether they are the machine's own or a copy.
-import { randomUUID } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { codeOf, KeyedSerialQueue, replaceFile, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadDisks, type WorkloadManifest } from '@dwcp/interface'
@@ -73,11 +73,14 @@ export function amendLineage(files: MachineFiles, change: Partial<Lineage>): Pro
   })
 }
 
-/** The generation after `former`, or the first one of a new identity. */
-export function nextGeneration(former: Generation | undefined, replaces: readonly string[] = []): Generation {
-  if (former === undefined || replaces.length > 0)
-    return { identity: randomUUID(), generation: 1, replaces: replaces.slice(0, MAX_REPLACED) }
-  return { identity: former.identity, generation: former.generation + 1, replaces: former.replaces }
+/** The generation after `former`, or the first one of a new identity. That begins with `uid` if the machine has existed before. */
+export function nextGeneration(former: Generation | undefined, replaces: readonly string[] = [], uid?: string): Generation {
+  if (former !== undefined && replaces.length === 0)
+    return { identity: former.identity, generation: former.generation + 1, replaces: former.replaces }
+  const draw = (): string => (uid === undefined ? randomUUID() : uid + randomBytes(3).toString('base64url'))
+  let identity = draw()
+  while (replaces.includes(identity)) identity = draw()
+  return { identity, generation: 1, replaces: replaces.slice(0, MAX_REPLACED) }
 }
 
 /** What a manifest says of the lineage. */

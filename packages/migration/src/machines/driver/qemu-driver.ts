@@ -45,7 +45,13 @@ export interface QemuDriverOptions {
 
 /** What the node adds to a spec. A driver that is used without a node gets none. */
 const Boot = v.optional(
-  v.object({ note: v.exactOptional(v.string()), replaces: v.array(v.string()), isForced: v.boolean(), isBlank: v.optional(v.boolean()) }),
+  v.object({
+    note: v.exactOptional(v.string()),
+    uid: v.optional(v.string()),
+    replaces: v.array(v.string()),
+    isForced: v.boolean(),
+    isBlank: v.optional(v.boolean()),
+  }),
   {
     replaces: [],
     isForced: false,
@@ -108,7 +114,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   using _claim = await site.claimSoon(spec.id)
   using _ports = await site.network.reserve(record)
   const files = site.filesOf(spec.id)
-  const { isBlank, isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
+  const { isBlank, isForced, replaces, uid, ...noted } = v.parse(Boot, spec['boot'])
   const [mark, former] = await Promise.all([files.readMark(), readLineage(files)])
   if (files.hasDisks && mark !== undefined && !isForced) {
     const what =
@@ -142,7 +148,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
     await writeLineage(files, {
       id: spec.id,
       machine: record.definition.name,
-      ...nextGeneration(isNew ? undefined : former, replaces),
+      ...nextGeneration(isNew ? undefined : former, replaces, uid),
       ...noted,
       ...withoutUndefined({ next: inline?.next }),
     })

@@ -13,6 +13,7 @@ import { requireExpected } from '../../../workload-uids.js'
 import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
 import type { MachineOptions, MachineSpec } from '../../run-spec.js'
 import { isEqualCopy } from '../off-copies.js'
+import { belongsTo } from '../snapshot-custody.js'
 import { deleteSnapshots, previewSnapshotDeletion } from './snapshot-operations.js'
 
 type MachineStart = Pick<MachineSpec, 'machine' | 'useDisks'> &
@@ -23,12 +24,15 @@ interface Chosen {
   readonly isNewest: boolean
   readonly isUnrelated: boolean
   readonly isEqual?: boolean
+  /** Whether they are those of another machine of that name, and their node was not named. They stay. */
+  readonly isForeign: boolean
   readonly isSilent: boolean
   /** Whether their node is silent, and is not expected back. */
   readonly isAbandoned: boolean
 }
 
 const SILENT = 'its node does not answer'
+const FOREIGN = 'they belong to another machine of that name, and need --on'
 /** A replica whose copy was deleted by itself never lists one. */
 const REPLICA_WAIT_MS = 10_000
 const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), isEqual: v.optional(v.boolean()), sizeBytes: Count }
@@ -58,6 +62,7 @@ export const DISK_OPERATIONS: Operations = {
               : 'an old copy'
         const warning = one.isUnrelated ? ', which may hold data that the newest lack' : ''
         const what = `${which} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB${warning})`
+        if (one.isForeign) return `${what} would stay, since ${FOREIGN}`
         if (one.isAbandoned) return `${what} would be given up with that host`
         return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
       })
@@ -113,7 +118,7 @@ export async function startMachine(
   const { machine: declared, ...needs } = rules.machineOf(id) ?? {}
   const start = (definition: string, options: RunOptions): Promise<StartedWorkload> =>
     node.run(
-      { machine: definition, ...changes, ...withoutUndefined({ useDisks }) },
+      { machine: definition, ...changes, ...withoutUndefined({ useDisks, expectedUid: context.expected?.uid }) },
       {
         ...needs,
         ...options,
@@ -155,12 +160,17 @@ function chooseDisks(
         isNewest: newest.includes(disks),
         isUnrelated: isUnrelated(disks, newest),
         ...(isEqualCopy(disks, survey) && { isEqual: true }),
+        isForeign: on === undefined && newest.some((one) => !belongsTo({ workload, identity: disks.identity }, one)),
         isSilent: !answered.has(disks.node),
         isAbandoned: !answered.has(disks.node) && disks.node !== mayRunOn && (isLost || isRevoked(disks.node, context.options)),
       }))
     const options = { details: { workload } }
     const missing = { details: { workload, reason: 'missing' } }
     if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, missing)
+    if (on === undefined && newest.length > 1) {
+      const message = `${newest.map(({ node }) => node).join(' and ')} have unrelated disks of ${workload}: say with --on which to delete`
+      throw new DwcpError('ERR_CORE_DISKS', message, { details: { workload, reason: 'ambiguous' } })
+    }
     for (const { disks, isAbandoned, isNewest, isSilent } of chosen) {
       if (isNewest || !chosen.some((one) => one.isNewest)) requireExpected(expected, { node: disks.node, uid: uidOfDisks(disks) })
       // Without the newest disks, their copies are all that is left.
@@ -208,11 +218,12 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
   }
   const outcomes: { node: NodeId; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string | undefined }[] = []
   const chosen = await chooseWithReplicas(workload, on, context)
-  const silent = chosen.filter(({ isAbandoned, isSilent }) => (on === undefined ? isSilent : isAbandoned))
+  const silent = chosen.filter(({ isAbandoned, isForeign, isSilent }) => (on === undefined ? isSilent && !isForeign : isAbandoned))
   const isNoted = await giveUpSilent(workload, silent, context)
-  for (const { disks, isAbandoned, isSilent, ...which } of chosen) {
-    const isGivenUp = isAbandoned && isNoted
-    const reason = isGivenUp ? undefined : isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
+  for (const { disks, isAbandoned, isForeign, isSilent, ...which } of chosen) {
+    const isGivenUp = isAbandoned && isNoted && !isForeign
+    const whyKept = isForeign ? FOREIGN : isSilent ? SILENT : undefined
+    const reason = isGivenUp ? undefined : (whyKept ?? (await remove(disks).then(() => undefined, messageOf)))
     outcomes.push({ node: disks.node, ...which, sizeBytes: disks.sizeBytes, ...(isGivenUp && { isGivenUp }), reason })
   }
   const hasNoDisks = async (): Promise<boolean> => {

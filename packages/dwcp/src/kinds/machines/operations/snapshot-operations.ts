@@ -22,7 +22,15 @@ import { callAsTenant } from '../../../rulebook.js'
 import { requireExpected } from '../../../workload-uids.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { stepOn } from './snapshot-steps.js'
-import { findSnapshot, ownSnapshots, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from './snapshot-survey.js'
+import {
+  findSnapshot,
+  isOfMachine,
+  ownSnapshots,
+  type PlacedSnapshot,
+  snapshotError,
+  snapshotInWords,
+  surveySnapshots,
+} from './snapshot-survey.js'
 
 const MAX_SNAPSHOTS = 64
 /** No quota bounds the disks of a tenant, so its snapshots are few. */
@@ -32,6 +40,7 @@ const Chosen = v.object({ workload: Text, name: SnapshotName, on: v.optional(Tex
 const Notes = v.array(v.string())
 const Listed = v.object({
   workload: Text,
+  uid: v.optional(Text),
   name: Text,
   node: Text,
   time: Text,
@@ -95,12 +104,11 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       confined(args.workload, context, async () => {
         const { name, workload } = args
         const { machine, snapshot } = await planRestore(args, context)
-        const order = { step: 'restore', workload, name, from: snapshot.node } as const
+        const order = { step: 'restore', workload, name, from: snapshot.node, uid: uidOfDisks(machine) } as const
         const { isRunning = false, notes } = await stepOn(machine.node, order, context, context.emit)
         if (!machine.isOff && !isRunning)
           throw snapshotError(workload, 'not-started', notes.at(-1) ?? `${workload} has its disks, but is off`)
-        const foreign = snapshot.isOfFormerDisks ? [`that was ${snapshotInWords(snapshot)}`] : []
-        return { node: machine.node, time: listed(snapshot).time, isRunning, notes: [...foreign, ...notes] }
+        return { node: machine.node, time: listed(snapshot).time, isRunning, notes }
       }),
   }),
 
@@ -109,10 +117,11 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     ...DEPLOY,
     tenants: 'confined',
     args: Chosen,
+    expects: 'by itself',
     result: v.object({ node: Text, notes: Notes }),
     preview: (args, context) =>
-      confined(args.workload, context, async () => [`${snapshotInWords(await findSnapshot(args, context))} would be deleted`]),
-    handle: (args, context) => confined(args.workload, context, async () => remove(await findSnapshot(args, context), args.on, context)),
+      confined(args.workload, context, async () => [`${snapshotInWords(await findExpected(args, context))} would be deleted`]),
+    handle: (args, context) => confined(args.workload, context, async () => remove(await findExpected(args, context), args.on, context)),
   }),
 
   'snapshot.clone': operation({
@@ -133,6 +142,12 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     events: ReadProgress,
     async handle({ as, name, on, ports, workload }, context) {
       const snapshot = name === undefined ? undefined : await findSnapshot({ workload, name, on }, context)
+      if (snapshot?.isOfFormerDisks && on === undefined && context.fleet.disks.heardOf(workload).newest.length > 0)
+        throw snapshotError(
+          workload,
+          'other-machine',
+          `that is ${snapshotInWords(snapshot)}: to clone it all the same, add --on ${snapshot.node}`,
+        )
       // The machine's node has its definition. A snapshot outlives that node.
       const node = await findMachine(workload, context).then(
         ({ node: home }) => (home === context.node.id || context.fleet.view.supports(home, 'snapshots') ? home : (snapshot?.node ?? home)),
@@ -252,8 +267,11 @@ async function take(
   { description, name, workload }: { readonly workload: WorkloadId; readonly name: string; readonly description: string | undefined },
   context: OperationContext<{ readBytes: number }>,
 ): Promise<v.InferOutput<typeof Listed> & { readonly notes: readonly string[] }> {
-  const { identity, node: from } = await findMachine(workload, context)
-  const { snapshots } = await surveySnapshots(workload, context)
+  const machine = await findMachine(workload, context)
+  const { identity, node: from } = machine
+  const all = (await surveySnapshots(workload, context)).snapshots
+  const snapshots = all.filter((one) => isOfMachine(one, machine) || one.holders.includes(from))
+  // One node keeps a name only once, even if it is that of an earlier machine's snapshot.
   const namesake = snapshots.find((one) => one.name === name)
   if (namesake !== undefined)
     throw snapshotError(workload, 'name-taken', `there is ${snapshotInWords(namesake)}: delete it, or choose another name`)
@@ -267,7 +285,7 @@ async function take(
     node === from ||
     (domains.isUntrusted(from) && rules.whyNotOn(workload, node) === undefined && !context.fleet.view.metadata(node)?.isDraining)
   const [parent] = snapshots
-    .filter(({ isOfFormerDisks, node, problem }) => !isOfFormerDisks && problem === undefined && takesMore(node))
+    .filter((one) => isOfMachine(one, machine) && one.problem === undefined && takesMore(one.node))
     .sort((one, other) => other.usedMs - one.usedMs)
   const node = parent?.node ?? from
   // Orders that come together have all passed the count above, so the node counts again in their turns.
@@ -293,7 +311,21 @@ async function planRestore(
     const advice = `A snapshot also makes a new machine: dwcp snapshot clone ${workload} NAME --from ${name}`
     throw new DwcpError(cause.code, `${cause.message}. ${advice}`, { cause, details: { workload } })
   })
-  return { machine, snapshot }
+  if (isOfMachine(snapshot, machine)) return { machine, snapshot }
+  const advice = `A new machine can be made from it: dwcp snapshot clone ${workload} NAME --from ${name} --on ${snapshot.node}`
+  throw snapshotError(
+    workload,
+    'other-machine',
+    `${snapshotInWords({ ...snapshot, isOfFormerDisks: true })} is not restored into this one. ${advice}`,
+  )
+}
+
+/** The `uid` of an order is that of the snapshot's machine, which may be gone. */
+async function findExpected(args: v.InferOutput<typeof Chosen>, context: OperationContext): Promise<PlacedSnapshot> {
+  const snapshot = await findSnapshot(args, context)
+  const machine = context.fleet.disks.heardOf(args.workload).newest.find((one) => isOfMachine(snapshot, one))
+  requireExpected(context.expected, { node: machine?.node, uid: uidOfDisks(machine ?? snapshot) })
+  return snapshot
 }
 
 /** The newest disks of a machine that is on or off. */
@@ -324,12 +356,6 @@ function withoutPaths<T extends object>(result: T): T {
 
 const nameOfTime = (nowMs: number): string => new Date(nowMs).toISOString().slice(0, 19).replaceAll(':', '-')
 
-function listed({
-  holders: _holders,
-  identity: _identity,
-  takenMs,
-  usedMs: _usedMs,
-  ...rest
-}: PlacedSnapshot): v.InferOutput<typeof Listed> {
-  return { ...rest, time: new Date(takenMs).toISOString() }
+function listed({ holders: _holders, identity, takenMs, usedMs: _usedMs, ...rest }: PlacedSnapshot): v.InferOutput<typeof Listed> {
+  return { ...rest, ...(identity !== '' && { uid: uidOfDisks({ identity }) }), time: new Date(takenMs).toISOString() }
 }

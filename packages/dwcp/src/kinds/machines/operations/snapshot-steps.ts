@@ -9,6 +9,7 @@ import {
   type SnapshotFile,
   type SnapshotStore,
   type StoredBytes,
+  uidOfDisks,
   type WorkloadId,
 } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -18,6 +19,7 @@ import { asAsked, withMemory } from '../../../fleet/room.js'
 import { Name } from '../../../links/message-parser.js'
 import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count } from '../../../operations/entry/schemas.js'
+import { requireExpected } from '../../../workload-uids.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { afterMoves } from '../snapshot-custody.js'
 import { type Note, noteText, parseNote } from '../wanted-note.js'
@@ -34,7 +36,7 @@ type Step = { readonly workload: WorkloadId } & (
       readonly parent?: string | undefined
       readonly most?: number | undefined
     }
-  | { readonly step: 'restore'; readonly from: NodeId; readonly name: string }
+  | { readonly step: 'restore'; readonly from: NodeId; readonly name: string; readonly uid?: string | undefined }
   | {
       readonly step: 'clone'
       readonly from: NodeId
@@ -66,7 +68,7 @@ const Subject = { workload: Name, from: Name }
 const File = v.object({ state: Name, name: Maybe, since: Maybe, sizeBytes: Count, usedMs: Count })
 const StepSchema = v.variant('step', [
   v.object({ step: v.literal('take'), ...Subject, name: Name, identity: Name, description: Maybe, parent: Maybe, most: v.optional(Count) }),
-  v.object({ step: v.literal('restore'), ...Subject, name: Name }),
+  v.object({ step: v.literal('restore'), ...Subject, name: Name, uid: Maybe }),
   v.object({ step: v.literal('clone'), ...Subject, as: Name, name: Maybe, ports: v.optional(v.array(v.string())) }),
   v.object({ step: v.literal('delete'), workload: Name, name: Maybe, takenMs: v.exactOptional(Count) }),
   v.object({ step: v.literal('verify'), workload: Name }),
@@ -216,6 +218,7 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
   const takeOver = async (): Promise<void> => {
     const record = await local.read(workload)
     if (record?.standing !== 'own') throw gone()
+    requireExpected({ workload, uid: order.uid }, { node: node.id, uid: uidOfDisks(record) })
     signal.throwIfAborted()
     former = record
     local.restoring.add(workload)

@@ -2,6 +2,7 @@
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Snapshot, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { NodeDisks } from '../../../fleet/disk-records.js'
 import { isRevoked } from '../../../membership/revoked.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { Count, Text } from '../../../operations/entry/schemas.js'
@@ -97,13 +98,20 @@ export async function surveySnapshots(
   return { snapshots: snapshots.sort((one, other) => one.takenMs - other.takenMs), unanswered: unanswered.sort() }
 }
 
-/** @throws `ERR_CORE_SNAPSHOT` unless exactly one has that name */
+/** Whether a snapshot is of that machine, and not of another one with its name. One whose file does not tell is refused when it is read. */
+export const isOfMachine = (snapshot: Snapshot, machine: NodeDisks): boolean => snapshot.identity === '' || belongsTo(snapshot, machine)
+
+/**
+ * Finds a snapshot of the machine that has the name now, or else of an earlier one.
+ * @throws `ERR_CORE_SNAPSHOT` unless exactly one has that name
+ */
 export async function findSnapshot(
   { name, on, workload }: { readonly workload: WorkloadId; readonly name: string; readonly on?: NodeId | undefined },
   context: OperationContext,
 ): Promise<PlacedSnapshot> {
   const { snapshots, unanswered } = await surveySnapshots(workload, context)
-  const [found, ...others] = snapshots.filter((one) => one.name === name && one.holders.includes(on ?? one.node))
+  const named = snapshots.filter((one) => one.name === name && one.holders.includes(on ?? one.node))
+  const [found, ...others] = named.filter((one) => !one.isOfFormerDisks || named.every((each) => each.isOfFormerDisks))
   if (found !== undefined && others.length === 0) return found
   if (found !== undefined)
     throw snapshotError(
@@ -125,7 +133,8 @@ export function snapshotInWords({ isOfFormerDisks, name, node, takenMs, workload
   return `the snapshot ${name} of ${whose} (taken ${new Date(takenMs).toISOString().slice(0, 19)}Z, on ${node})`
 }
 
-type SnapshotReason = 'missing' | 'unreachable' | 'ambiguous' | 'name-taken' | 'too-many' | 'not-allowed' | 'moved' | 'not-started'
+type SnapshotReason =
+  'other-machine' | 'missing' | 'unreachable' | 'ambiguous' | 'name-taken' | 'too-many' | 'not-allowed' | 'moved' | 'not-started'
 
 export const snapshotError = (workload: WorkloadId, reason: SnapshotReason, message: string): DwcpError =>
   new DwcpError('ERR_CORE_SNAPSHOT', message, { details: { workload, reason } })

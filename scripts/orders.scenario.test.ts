@@ -17,7 +17,7 @@ const LONG = { timeout: 120_000 }
 const HARMLESS =
   `run run-durable run-machine run-image upgrade-image image.upload migrate fleet-migrate carry-libvirt prefetch drain revive fleet-security
   flags.set flags.kill flags.restore flags.rollout flags.rollout-stop group.switch control.pause program.put audit.report
-  kv.range kv.put kv.changes kv.settings kv.lock kv.backup kv.export token.create token.list peer.card
+  kv.range kv.put kv.changes kv.settings kv.lock kv.renew-lock kv.release-lock kv.backup kv.export token.create token.list peer.card
   state.get state.maps state.list state.watch state.conflicts state.consistency
   stop start pause resume reboot power-button grow-disk console.read console.type objects objects.export env.list logs.read
   exec exec.read exec.write exec.signal exec.resize exec.close change-machine snapshot.take snapshot.clone

@@ -99,7 +99,8 @@ describe('the API', () => {
       const { status, text } = await post(token, path, args)
       expect(text, path).not.toMatch(status === 200 ? /shop/ : PRIVATE)
       // Arguments that are refused for their form would show nothing.
-      expect(text, path).not.toContain('ERR_CORE_OPERATION')
+      // The tests of the client try what answers only with events.
+      if (!text.includes('answers only with events')) expect(text, path).not.toContain('ERR_CORE_OPERATION')
     }
     await expectVaultUntouched()
   })

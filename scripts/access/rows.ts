@@ -5,8 +5,8 @@ const rowsOf = (names: Readonly<Record<string, string>>): Readonly<Record<string
 
 /** The least role that may call each operation over the API. Only the node's own user may call a `local` one. */
 export const OPERATIONS = rowsOf({
-  viewer: `jobs.list jobs.get jobs.wait status figures snapshot.list copies.list fleet fleet-watch whoami flags group.status spec.history spec.list spec.wait explain
-    audit.list audit.verify flags.rollout-status control.overview peer.card peer.list cost`,
+  viewer: `jobs.list jobs.get jobs.wait status figures snapshot.list copies.list fleet fleet-watch fleet.records fleet.changes whoami flags
+    group.status spec.history spec.list spec.wait explain audit.list audit.verify flags.rollout-status control.overview peer.card peer.list cost`,
   caller: 'objects',
   deployer: `jobs.cancel run run-durable run-machine run-image image.upload upgrade-image fleet-migrate revive upgrade end revert env.set env.list
     secret.set secret.delete logs.read pause resume reboot power-button grow-disk change-machine console.read console.type exec exec.read
@@ -14,7 +14,7 @@ export const OPERATIONS = rowsOf({
     losses copies.verify program.put spec.apply spec.rollback spec.delete`,
   admin: `migrate prefetch drain undrain objects.export link-mode fleet-security flags.set flags.kill flags.restore flags.rollout
     flags.rollout-stop group.reconfigure group.switch group.bury group.survey group.recover kv.range kv.put kv.delete kv.changes
-    kv.settings kv.compact kv.lock kv.export kv.import state.write state.get state.maps state.list state.watch state.conflicts
+    kv.settings kv.compact kv.lock kv.renew-lock kv.release-lock kv.export kv.import state.write state.get state.maps state.list state.watch state.conflicts
     state.consistency audit.report control.pause token.create token.list token.revoke peer.reclaim`,
   local: `carry-libvirt kv.backup kv.restore backup.run backup.list backup.drill backup.records backup.restore-in-place backup.restore`,
 })
@@ -35,6 +35,10 @@ export const OF_TENANTS: Readonly<Record<string, object>> = {
   ...rowsWith({}, 'whoami control.overview'),
   ...rowsWith(workload, 'jobs.list'),
   ...rowsWith({ id: 'shop/0' }, 'jobs.get jobs.wait jobs.cancel'),
+  'fleet.records': { workloads: [VAULT] },
+  'fleet.changes': {},
+  'kv.renew-lock': { name: VAULT, holder: '1' },
+  'kv.release-lock': { name: VAULT, holder: '1' },
   'audit.list': { subject: VAULT },
   'console.type': { ...workload, data: 'AA==' },
   'env.set': { ...workload, settings: { COLOUR: 'stolen' } },
@@ -49,7 +53,8 @@ export const OF_TENANTS: Readonly<Record<string, object>> = {
 
 /** Who may make each call between nodes: any node of the fleet, or only a trusted one, which in a group must also be a member. */
 export const PEER_CALLS = rowsOf({
-  fleet: 'find program news news-since expect effects trace flags security disks snapshots snapshot-progress copies holdings figures',
+  fleet:
+    'find program records news news-since expect effects trace flags security disks snapshots snapshot-progress copies holdings figures',
   trusted: `checkpoint image restore abandon-copy run rest delete-disks snapshot-step upgrade-image env secret-key logs verify-copies drain
     undrain reconfigure doubt-copies recover migrate revive upgrade end revert stop start order.pause order.resume order.reboot
     order.power-button order.grow-disk order.change-machine order.console.read order.console.type order.exec order.exec.read

@@ -16,6 +16,7 @@ export { type Kv, type KvOptions, type RangeOptions, type ReadOptions, type Tran
 export type { KvErrorCode } from './kv/kv-error.js'
 export type { Lease, LeaseOptions } from './kv/lease.js'
 export type { Lock, LockOptions } from './kv/lock.js'
+export type { LockRenewal } from './kv/remote-lock.js'
 export type { KvEntry, OperationResult, Reply } from './kv/reply.js'
 export type { Selection } from './kv/selection.js'
 export type { KvChange, KvChanges } from './kv/watch.js'

@@ -23,6 +23,27 @@ test.skipIf(RELEASED === '')('it works through a released node, and each node dr
   await expect.poll(() => store.info(), WAIT).toMatchObject({ node: 'new', status: 'running' })
   expect(await store.migrate('old', options)).toMatchObject({ from: 'new', to: 'old' })
 
+  // The released node sends whole views and confirms nothing, and today's cannot ask it for a record.
+  for (const fleet of [today, released]) {
+    const events = fleet.events()[Symbol.asyncIterator]()
+    await events.next()
+    const brief = await today.programs.create({ name: 'brief', program: 'kv', on: 'old' })
+    const until = async (kind: string): Promise<void> => {
+      for (let event; event?.kind !== kind || event.workload !== 'brief';) event = (await events.next()).value
+    }
+    await until('workload-added')
+    expect(await fleet.programs.get('brief').waitFor('running')).toBe('running')
+    await brief.end()
+    await until('workload-removed')
+    await events.return?.()
+  }
+  await expect(released.lock('lead')).rejects.toMatchObject({ code: 'ERR_CORE_OLDER_NODE' })
+  const lock = await today.lock('lead')
+  const held = Promise.withResolvers<{ token: number }>()
+  released.call('kv.lock', { name: 'lead' }, { onEvent: held.resolve }).catch(held.reject)
+  await lock.release()
+  expect((await held.promise).token).toBeGreaterThan(lock.token)
+
   const draining = async (): Promise<string[]> => (await released.nodes.list()).flatMap(({ id, isDraining }) => (isDraining ? id : []))
   await today.nodes.get('old').drain()
   await expect.poll(draining, WAIT).toEqual(['old'])

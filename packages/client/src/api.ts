@@ -87,12 +87,13 @@ export function openApi(urls: readonly string[], policy: ApiPolicy): Api {
   let current = first
   let nextSearchMs = Number.NEGATIVE_INFINITY
 
-  /** Also turns to the next node, unless this one has answered or the caller has cancelled. */
+  /** Also turns to the next node, unless this one has answered or the caller has cancelled for another reason than its time limit. */
   function failureOf(server: Server, { signal }: ApiRequest, cause: unknown, isOutcomeUnknown: boolean): unknown {
     if (isAnswer(cause)) return cause
-    if (signal?.aborted) return signal.reason
+    if (signal?.aborted && signal.reason?.name !== 'TimeoutError') return signal.reason
     server.heardMs = Number.NEGATIVE_INFINITY
     if (current === server) current = servers[(servers.indexOf(server) + 1) % servers.length] ?? server
+    if (signal?.aborted) return signal.reason
     return policy.failure(`the API at ${server.origin} has given no answer: ${whyNoAnswer(cause)}`, cause, isOutcomeUnknown)
   }
 

@@ -44,9 +44,12 @@ export interface Call {
   ): Promise<DryRun>
   <Name extends OperationName>(
     name: Name,
-    ...rest: Record<string, never> extends ArgsOf<Name> & NeededBy<Name>
-      ? [args?: ArgsOf<Name>, options?: CallOptions<EventOf<Name>>]
-      : [args: ArgsOf<Name> & NeededBy<Name>, options?: CallOptions<EventOf<Name>>]
+    // `kv.lock` does not resolve when the lock is held, so a call without a listener is a mistake.
+    ...rest: [Name] extends ['kv.lock']
+      ? [args: ArgsOf<Name>, options: Cancellable & { readonly onEvent: (event: EventOf<Name>) => unknown }]
+      : Record<string, never> extends ArgsOf<Name> & NeededBy<Name>
+        ? [args?: ArgsOf<Name>, options?: CallOptions<EventOf<Name>>]
+        : [args: ArgsOf<Name> & NeededBy<Name>, options?: CallOptions<EventOf<Name>>]
   ): Promise<ResultOf<Name>>
   /** Says what the operation would destroy, or carries it out. */
   <Name extends PreviewedOperation>(

@@ -359,6 +359,30 @@ export interface UpgradeReport {
   /** What has lost no state, but may not be what the author meant. */ readonly warnings: ReadonlyArray<string>
 }
 
+/** A workload, whether it runs, is off or is down. Only one that a node has loaded has all of the optional fields that apply to it. */
+// biome-ignore format: it is generated
+export interface WorkloadInfo {
+  /** Whether only its disks are on `node`, as with a machine that was stopped. */ readonly isOff: boolean
+  readonly node: string
+  readonly id: string
+  readonly status: WorkloadStatusName
+  /** Present while a change waits, as for the next start of a machine, with what it is. */ readonly pending?: string
+  /** The node from which it came last. */ readonly from?: string
+  /** The kind of its driver. Absent for a WebAssembly program. */ readonly kind?: string
+  /** Present while it stands still, as a machine does that is paused or has crashed. */ readonly condition?: { readonly name: string; readonly problem?: string }
+  /** Present for a machine whose definition has `ports`. */ readonly network?: { readonly run: string; readonly ports: ReadonlyArray<string>; readonly definition: string }
+  /** Tells it from all other workloads of that name, from its creation to its end. A node of 3.4.0 does not tell that of a program. */ readonly uid?: string
+  /** Grows with each migration. */ readonly epoch?: number
+  readonly demand?: { readonly cpuMilli: number; readonly memoryBytes: number }
+  /** The migration that is in progress. `ackedBytes` of its encoded state have arrived. */ readonly migration?: { readonly to: string; readonly phase: "copying" | "done" | "preparing" | "settling" | "starting" | "stopped" | "transferring"; readonly round: number; readonly ackedBytes: number; readonly rawBytes?: number; readonly pendingBytes?: number }
+  /** Present while its move is prepared. */ readonly standby?: { readonly to: string; readonly state: "copying" | "ready" | "waiting"; readonly memoryBytes: number; readonly wireBytes: number; readonly bytesPerSecond: number; readonly endsMs?: number }
+  /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, is held up or lacks copies, and `program` is a digest. */ readonly durable?: { readonly condition: "failed" | "held up" | "recovering" | "running" | "short of copies"; readonly isAsleep?: true; readonly keepers: ReadonlyArray<string>; readonly lastTrap?: string; readonly stoppedBy?: "order" | "spec"; readonly wanted: number; readonly reason?: string; readonly program?: string }
+  /** Set if it runs on when the process of its node ends. Its name then stays in use, also while that node is gone. */ readonly outlivesNode?: boolean
+  /** Present for an image that has the option `restart`: how often its command was started again since it was last off. */ readonly restarts?: number
+  /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */ readonly whyEmulated?: string
+  /** Present for the machine of a container image. */ readonly image?: ImageStatus
+}
+
 /** Where a workload is, as far as this node knows: - `running`: it runs here. - `leaving`: it is here, and a migration is in progress. - `settling`: it was offered to another node that does not say whether it took over, or it was lost with an earlier process and the group does not know yet. It runs nowhere until that is settled. A workload that has outlived an earlier process is also settling until its owner is known, and is left as it was meanwhile. - `moved`: it is on `owner`. A member of a group also knows workloads that were never here. - `ended`: it has finished, was closed, has failed or was lost with its process. `cause` says which. - `waiting`: it was given to this node, which has not begun to run it. The source takes it back, or says that it no longer can. A durable workload also waits while it is recovering or has failed. */
 // biome-ignore format: it is generated
 export type WorkloadState = "ended" | "leaving" | "moved" | "running" | "settling" | "waiting"

@@ -21,6 +21,10 @@ export function noAnswer(message: string, cause: unknown, isOutcomeUnknown: bool
 export const isClosing = (error: unknown): boolean =>
   isDwcpError(error, 'ERR_GATEWAY_BUSY') || (isDwcpError(error, 'ERR_CORE_CLOSED') && error.details['node'] === undefined)
 
+/** Whether a call was refused because the node, which is then one of 3.4.0, lacks the operation. */
+export const isUnknownOperation = (error: unknown): boolean =>
+  isDwcpError(error, 'ERR_CORE_OPERATION') && detailsOf(error.cause)['isUnknownOperation'] === true
+
 export const refusal = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', `${message}. Nothing was done`)
 
 /** Checks the names of options. @throws `ERR_CORE_OPERATION` for one that is not `known`. */
@@ -49,13 +53,13 @@ const OF_SOCKET: Readonly<Record<string, string>> = {
 /** Gives a node's error the code that it has on all transports. */
 export function uniformError(error: unknown): DwcpError {
   const { message } = asError(error)
-  const { isUnknownOperation, ...details } = detailsOf(error)
+  const { isUnknownOperation: isLacking, ...details } = detailsOf(error)
   const { causeCode, reason } = details
   let code = OF_SOCKET[codeOf(error)] ?? codeOf(error)
   // A node that is asked by another says that it has no room for what it cannot run. Asked directly, it says why.
   if (code === 'ERR_CORE_NO_ROOM' && typeof causeCode === 'string') return new DwcpError(causeCode, message, { cause: error })
   if (WRONG_CALL.test(code) || reason === 'bad-argument')
     code = reason === 'already-there' || reason === 'unknown-node' ? 'ERR_CORE_ADDRESS' : 'ERR_CORE_OPERATION'
-  if (isDwcpError(error) && error.code === code && isUnknownOperation === undefined) return error
+  if (isDwcpError(error) && error.code === code && isLacking === undefined) return error
   return new DwcpError(code, message, { cause: error, details, retryable: isDwcpError(error) && error.retryable })
 }

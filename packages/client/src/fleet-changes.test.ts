@@ -1,15 +1,24 @@
 import { expect, test } from 'vitest'
+import type { WorkloadInfo } from './described.ts'
 import { FleetChanges } from './fleet-changes.ts'
-import type { FleetState, WorkloadInfo } from './fleet-state.ts'
+import { FleetMirror } from './fleet-mirror.ts'
 
 const db = (node: string, rest: Partial<WorkloadInfo> = {}): WorkloadInfo => ({ id: 'db', node, status: 'running', isOff: false, ...rest })
-const stateWith = (info?: WorkloadInfo): FleetState => ({ nodes: [], problems: [], workloads: info ? [info] : [] })
 const durable = { condition: 'protected', keepers: ['a', 'b'], wanted: 2 } as unknown as NonNullable<WorkloadInfo['durable']>
+const NOTHING = { nodes: [], problems: [], removedNodes: [], removedWorkloads: [], solvedProblems: [], unsureNodes: [] }
 
-/** The kinds of events, but for changes of status, if the workload goes through these entries at 600 ms each. */
-function kindsOf(first: WorkloadInfo, ...later: readonly (WorkloadInfo | undefined)[]): readonly string[] {
-  const changes = new FleetChanges(stateWith(first))
-  const events = later.flatMap((info, at) => changes.next(stateWith(info), 600 * at))
+/** The kinds of events, but for changes of status, if a node tells these entries at 600 ms each, and says the same when it is asked. */
+function kindsOf(first: WorkloadInfo, ...later: readonly (WorkloadInfo | undefined | 'unsure')[]): readonly string[] {
+  const mirror = new FleetMirror()
+  mirror.hear({ ...NOTHING, isWhole: true, workloads: [first] }, 0)
+  mirror.begin()
+  const changes = new FleetChanges(mirror.state)
+  const events = later.flatMap((info, at) => {
+    const workloads = typeof info === 'object' ? [info] : []
+    mirror.hear({ ...NOTHING, isWhole: true, workloads }, 600 * at)
+    mirror.settle(mirror.doubts, { ...NOTHING, workloads, unsureWorkloads: info === 'unsure' ? ['db'] : [] }, 600 * at)
+    return changes.next(mirror.state)
+  })
   return events.map(({ kind }) => kind).filter((kind) => kind !== 'status-changed')
 }
 
@@ -30,9 +39,20 @@ test('a durable workload that no move has brought has failed over, unless it was
   expect(kindsOf(db('a', { status: 'stopped', isOff: true }), taken)).toEqual(['moved'])
 })
 
-test('a workload that stays away or begins anew is removed, and one that is turned off is not', () => {
+test('a workload that stays away is removed, and one that is turned off is not', () => {
   expect(kindsOf(db('a', { epoch: 1 }), undefined, undefined)).toEqual([])
   expect(kindsOf(db('a', { epoch: 1 }), undefined, undefined, undefined, undefined)).toEqual(['workload-removed'])
-  expect(kindsOf(db('a', { epoch: 1, durable }), undefined, db('b', { epoch: 2, durable }))).toEqual(['workload-removed', 'workload-added'])
   expect(kindsOf(db('a', { epoch: 1 }), undefined, db('a', { status: 'stopped', isOff: true }))).toEqual([])
+})
+
+test('an absence that nobody confirms is no end, however long it lasts', () => {
+  expect(kindsOf(db('a', { epoch: 1 }), ...Array.from({ length: 200 }, () => 'unsure' as const), db('a', { epoch: 1 }))).toEqual([])
+})
+
+test('another uid is another workload, and so is a plain program without one that no move has brought', () => {
+  const replaced = ['workload-removed', 'workload-added']
+  const first = db('a', { uid: '1', epoch: 1, durable })
+  for (const node of ['a', 'b']) expect(kindsOf(first, db(node, { uid: '2', epoch: 1, durable }))).toEqual(replaced)
+  expect(kindsOf(first, db('b', { status: 'unknown' }), db('b', { uid: '2', epoch: 2, durable }))).toEqual(replaced)
+  expect(kindsOf(db('a', { epoch: 1 }), undefined, db('b', { epoch: 2 }))).toEqual(replaced)
 })

@@ -1,5 +1,18 @@
-import type { FleetMember, FleetWorkload, WorkloadStatusName } from './described.js'
-import type { FleetProblem, FleetState, WorkloadInfo } from './fleet-state.js'
+import type { FleetMember, FleetWorkload, WorkloadInfo, WorkloadStatusName } from './described.js'
+import { isAlike } from './fleet-mirror.js'
+import type { FleetProblem, FleetState } from './fleet-state.js'
+
+/** An event about a workload. `info` is its record after the change, or the last one if it was removed. */
+interface OfWorkload {
+  readonly workload: string
+  readonly info: WorkloadInfo
+}
+
+/** An event about a node. `info` is its record after the change, or the last one if it was removed. */
+interface OfNode {
+  readonly node: string
+  readonly info: FleetMember
+}
 
 /** What has changed in a fleet. A later version may add kinds. */
 export type FleetEvent =
@@ -7,36 +20,42 @@ export type FleetEvent =
   | ({ readonly kind: 'state' } & FleetState)
   /** No node answers. The client keeps trying. */
   | { readonly kind: 'gap'; readonly error: Error }
-  | { readonly kind: 'workload-added'; readonly workload: string; readonly node: string; readonly status: WorkloadStatusName }
-  | {
+  | (OfWorkload & { readonly kind: 'workload-added'; readonly node: string; readonly status: WorkloadStatusName })
+  | (OfWorkload & {
       readonly kind: 'status-changed'
-      readonly workload: string
       readonly node: string
       readonly status: WorkloadStatusName
       readonly previous: WorkloadStatusName
-    }
+    })
+  /** Its record has changed in a way that no other event tells, as when it has other replicas. */
+  | (OfWorkload & { readonly kind: 'workload-updated'; readonly node: string })
   /** It has ended or finished, or the disks of a machine were deleted. */
-  | { readonly kind: 'workload-removed'; readonly workload: string; readonly node: string }
+  | (OfWorkload & { readonly kind: 'workload-removed'; readonly node: string })
   /** After `failed-over`, a durable workload goes on from the copy of a replica. */
-  | { readonly kind: 'moved' | 'failed-over'; readonly workload: string; readonly from: string; readonly to: string }
+  | (OfWorkload & { readonly kind: 'moved' | 'failed-over'; readonly from: string; readonly to: string })
   /** How far a move has come, whoever has ordered it. */
-  | ({ readonly kind: 'move-progress'; readonly workload: string; readonly from: string } & NonNullable<FleetWorkload['migration']>)
+  | (OfWorkload & { readonly kind: 'move-progress'; readonly from: string } & NonNullable<FleetWorkload['migration']>)
   /** The workloads that are left on a draining node, whoever has drained it. */
-  | { readonly kind: 'drain-progress'; readonly node: string; readonly left: readonly string[] }
-  | ({ readonly kind: 'node-added' | 'node-changed'; readonly node: string } & Pick<FleetMember, 'state' | 'isDraining'>)
-  | { readonly kind: 'node-removed'; readonly node: string }
+  | (OfNode & { readonly kind: 'drain-progress'; readonly left: readonly string[] })
+  | (OfNode & { readonly kind: 'node-added' | 'node-changed' } & Pick<FleetMember, 'state' | 'isDraining'>)
+  /** Its record has changed in another way than `state` and `isDraining`, as when it has less room. */
+  | (OfNode & { readonly kind: 'node-updated' })
+  | (OfNode & { readonly kind: 'node-removed' })
   | { readonly kind: 'problem-found' | 'problem-solved'; readonly problem: FleetProblem }
 
 interface Known {
   readonly info: WorkloadInfo
   /** The last entry in which a node had it. A group names the next owner earlier, but not how the workload gets there. */
   readonly placed: WorkloadInfo
-  readonly missingSinceMs?: number
 }
 
-/** The source of a move may be heard before its target, so a workload counts as removed only when it has been in no list for this long. */
-const MISSING_MS = 1_000
-const MISSING_IN_MOVE_MS = 10_000
+/** Whether the name of a workload has passed to another one. */
+export function isAnother(before: WorkloadInfo, info: WorkloadInfo): boolean {
+  if (before.uid !== undefined && info.uid !== undefined) return before.uid !== info.uid
+  // A node of 3.4.0 tells no uid. A program that is not durable gets to another node or epoch only by a move.
+  const isPlain = before.epoch !== undefined && info.epoch !== undefined && before.kind === undefined && before.durable === undefined
+  return isPlain && info.from === undefined && (info.node !== before.node || (info.epoch !== before.epoch && before.status !== 'migrating'))
+}
 
 /** Compares each state of a fleet with the one before. */
 export class FleetChanges {
@@ -48,18 +67,13 @@ export class FleetChanges {
     this.#known = new Map(state.workloads.map((info) => [info.id, { info, placed: info }]))
   }
 
-  /** Whether the same state may give further events later. */
-  get isWaiting(): boolean {
-    return this.#known.size > this.#state.workloads.length
-  }
-
-  next(state: FleetState, nowMs: number): readonly FleetEvent[] {
+  next(state: FleetState): readonly FleetEvent[] {
     const before = this.#state
     this.#state = state
     return [
       ...nodeEvents(before, state),
       ...state.workloads.flatMap((info) => this.#update(info)),
-      ...this.#removals(nowMs),
+      ...this.#removals(),
       ...drainEvents(before, state),
       ...problemEvents('problem-solved', before, state),
       ...problemEvents('problem-found', state, before),
@@ -69,60 +83,58 @@ export class FleetChanges {
   #update(info: WorkloadInfo): readonly FleetEvent[] {
     const { id: workload, node, status, migration } = info
     const known = this.#known.get(workload)
-    // The record of a former owner may come after that of the next one.
-    const isStale = known !== undefined && known.info.node !== node && info.epoch !== undefined && info.epoch < (known.placed.epoch ?? 0)
-    if (isStale && known.missingSinceMs === undefined) return []
+    if (known?.info === info) return []
+    if (known === undefined || isAnother(known.info.uid === undefined ? known.placed : known.info, info)) {
+      this.#known.set(workload, { info, placed: info })
+      return [...(known === undefined ? [] : [removalOf(known)]), { kind: 'workload-added', workload, node, status, info }]
+    }
+    const { info: before, placed } = known
     const isPlaced = info.isOff || info.epoch !== undefined
-    this.#known.set(workload, { info, placed: isPlaced || known === undefined ? info : known.placed })
-    const added: FleetEvent = { kind: 'workload-added', workload, node, status }
-    if (known === undefined) return [added]
-    const { info: before, placed, missingSinceMs } = known
-    const isAnotherRun = info.epoch !== undefined && info.from === undefined && (info.epoch !== placed.epoch || node !== placed.node)
-    if (missingSinceMs !== undefined && isAnotherRun && !placed.isOff)
-      return [{ kind: 'workload-removed', workload, node: before.node }, added]
+    this.#known.set(workload, { info, placed: isPlaced ? info : placed })
     const events: FleetEvent[] = []
     if (isPlaced && node !== placed.node) {
       const isFailover = info.durable !== undefined && info.from === undefined && placed.status !== 'stopped'
-      events.push({ kind: isFailover ? 'failed-over' : 'moved', workload, from: placed.node, to: node })
+      events.push({ kind: isFailover ? 'failed-over' : 'moved', workload, from: placed.node, to: node, info })
     }
-    if (status !== before.status) events.push({ kind: 'status-changed', workload, node, status, previous: before.status })
-    if (migration !== undefined && JSON.stringify(migration) !== JSON.stringify(before.migration))
-      events.push({ kind: 'move-progress', workload, from: node, ...migration })
+    if (status !== before.status) events.push({ kind: 'status-changed', workload, node, status, previous: before.status, info })
+    if (migration !== undefined && !isAlike(migration, before.migration))
+      events.push({ kind: 'move-progress', workload, from: node, ...migration, info })
+    if (events.length === 0 && isPlaced && !isAlike(before, info)) events.push({ kind: 'workload-updated', workload, node, info })
     return events
   }
 
-  #removals(nowMs: number): readonly FleetEvent[] {
+  #removals(): readonly FleetEvent[] {
+    if (this.#known.size === this.#state.workloads.length) return []
     const listed = new Set(this.#state.workloads.map(({ id }) => id))
-    return [...this.#known].flatMap(([workload, known]) => {
-      if (listed.has(workload)) return []
-      const { info, missingSinceMs = nowMs } = known
-      this.#known.set(workload, { ...known, missingSinceMs })
-      if (nowMs - missingSinceMs < (info.status === 'migrating' ? MISSING_IN_MOVE_MS : MISSING_MS)) return []
-      this.#known.delete(workload)
-      return [{ kind: 'workload-removed', workload, node: info.node }]
-    })
+    const removed = [...this.#known.values()].filter(({ info }) => !listed.has(info.id))
+    for (const { info } of removed) this.#known.delete(info.id)
+    return removed.map(removalOf)
   }
 }
 
+const removalOf = ({ info }: Known): FleetEvent => ({ kind: 'workload-removed', workload: info.id, node: info.node, info })
+
 function nodeEvents(before: FleetState, after: FleetState): readonly FleetEvent[] {
   const former = new Map(before.nodes.map((one) => [one.id, one]))
-  const changes = after.nodes.flatMap(({ id, state, isDraining }): FleetEvent[] => {
-    const was = former.get(id)
-    former.delete(id)
-    if (was?.state === state && was.isDraining === isDraining) return []
-    return [{ kind: was === undefined ? 'node-added' : 'node-changed', node: id, state, isDraining }]
+  const changes = after.nodes.flatMap((info): FleetEvent[] => {
+    const { id: node, state, isDraining } = info
+    const was = former.get(node)
+    former.delete(node)
+    if (was?.state === state && was.isDraining === isDraining) return isAlike(was, info) ? [] : [{ kind: 'node-updated', node, info }]
+    return [{ kind: was === undefined ? 'node-added' : 'node-changed', node, state, isDraining, info }]
   })
-  return [...changes, ...[...former.keys()].map((node) => ({ kind: 'node-removed', node }) as const)]
+  return [...changes, ...[...former].map(([node, info]) => ({ kind: 'node-removed', node, info }) as const)]
 }
 
 function drainEvents(before: FleetState, after: FleetState): readonly FleetEvent[] {
   const leftOn = ({ workloads }: FleetState, node: string): readonly string[] =>
     workloads.flatMap((one) => (one.node === node ? [one.id] : []))
   const wereDraining = new Set(before.nodes.flatMap(({ id, isDraining }) => (isDraining ? [id] : [])))
-  return after.nodes.flatMap(({ id: node, isDraining }) => {
+  return after.nodes.flatMap((info) => {
+    const { id: node, isDraining } = info
     if (!isDraining) return []
     const left = leftOn(after, node)
-    return wereDraining.has(node) && String(left) === String(leftOn(before, node)) ? [] : [{ kind: 'drain-progress', node, left }]
+    return wereDraining.has(node) && String(left) === String(leftOn(before, node)) ? [] : [{ kind: 'drain-progress', node, left, info }]
   })
 }
 

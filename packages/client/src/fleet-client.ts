@@ -1,12 +1,13 @@
 import { DwcpError } from '@dwcp/interface'
 import { type Call, type Cancellable, callsOver, type Transport } from './call.js'
-import type { FleetMember } from './described.js'
+import type { FleetMember, WorkloadInfo } from './described.js'
 import type { FleetEvent } from './fleet-changes.js'
-import type { FleetState, WorkloadInfo } from './fleet-state.js'
+import { type FleetState, readState } from './fleet-state.js'
 import { followFleet } from './follow-fleet.js'
 import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Workload } from './handle-types.js'
-import { createMachine, createProgram, machineNamed, nodeNamed, programNamed, readState, workloadNamed } from './handles.js'
+import { createMachine, createProgram, machineNamed, nodeNamed, programNamed, workloadNamed } from './handles.js'
 import { type FleetJobs, jobsOver } from './jobs.js'
+import { acquireLock, type FleetLock, type LockOptions, withRenewedLocks } from './lock.js'
 import { resumingJobs } from './resume-jobs.js'
 import { type ImageSource, type UploadOptions, upload } from './upload.js'
 
@@ -29,6 +30,18 @@ export interface FleetClient extends AsyncDisposable {
    * that lasts only a moment may be missed.
    */
   events(options?: Cancellable): AsyncIterable<FleetEvent>
+  /**
+   * Waits for a lock of the group, which callers get in the order in which they asked. A tenant's locks begin with its name and a slash.
+   *
+   * @example
+   * ```ts
+   * import { connect } from '@dwcp/client'
+   * const fleet = connect({ urls: 'http://127.0.0.1:7480', token: process.env['DWCP_TOKEN'] })
+   * await using lock = await fleet.lock('maintenance')
+   * await fleet.nodes.get('east').drain({ signal: lock.signal })
+   * ```
+   */
+  lock(name: string, options?: LockOptions): Promise<FleetLock>
   /** Sends an image to the node that is called. Gives the digest by which `run-image` and `upgrade-image` name it. */
   upload(image: ImageSource, options?: UploadOptions): Promise<string>
   /** Cancels the operations and the events that are under way. It closes no node. */
@@ -37,7 +50,7 @@ export interface FleetClient extends AsyncDisposable {
 
 /** Makes the client that calls a node over `transport`. Its `close` aborts `closing`. */
 export function fleetClientOver(transport: Transport, closing: AbortController = new AbortController()): FleetClient {
-  const call = callsOver(resumingJobs(transport), closing.signal)
+  const call = withRenewedLocks(callsOver(resumingJobs(transport), closing.signal))
   const close = async (): Promise<void> => closing.abort(new DwcpError('ERR_CLIENT_CLOSED', 'the client was closed'))
   return {
     machines: { create: (options) => createMachine(call, options), get: (name) => machineNamed(call, name) },
@@ -48,6 +61,7 @@ export function fleetClientOver(transport: Transport, closing: AbortController =
     call,
     state: (options) => readState(call, options),
     events: (options) => followFleet(call, options),
+    lock: (name, options) => acquireLock(call, name, options),
     upload: (image, options) => upload(call, image, options),
     close,
     [Symbol.asyncDispose]: close,

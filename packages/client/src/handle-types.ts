@@ -1,7 +1,6 @@
 // A handle is a name and nothing else, so it stays right through moves and failovers. Each method is one operation, and takes its options.
 import type { ArgsOf, Cancellable, EventOf, OneOf, OperationName, ResultOf } from './call.js'
-import type { FleetMember, WorkloadStatusName } from './described.js'
-import type { WorkloadInfo } from './fleet-state.js'
+import type { FleetMember, WorkloadInfo, WorkloadStatusName } from './described.js'
 import type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
 import type { ImageSource } from './upload.js'
 

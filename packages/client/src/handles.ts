@@ -2,7 +2,7 @@ import { fromBase64, toBase64, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { ArgsOf, Call, Cancellable, OperationName, ResultOf } from './call.js'
 import { checkOptions, refusal } from './errors.js'
-import { type FleetState, stateOf } from './fleet-state.js'
+import { type FleetState, readRecords, readState } from './fleet-state.js'
 import { waitForStatus } from './follow-fleet.js'
 import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
 import { WITH_EVENTS } from './operations.js'
@@ -23,14 +23,9 @@ export async function order<Name extends OperationName>(
   return Reflect.apply(call, undefined, [name, { ...args, ...given }, { signal, onEvent: onProgress }])
 }
 
-export async function readState(call: Call, options: Cancellable = {}): Promise<FleetState> {
-  checkOptions('a listing', options, ['signal'])
-  return stateOf(await call('fleet', {}, options))
-}
-
 export function workloadNamed(call: Call, workload: string): Workload {
   const info: Workload['info'] = async (options) => {
-    const found = (await readState(call, options)).workloads.find(({ id }) => id === workload)
+    const found = (await readRecords(call, { workloads: [workload] }, options)).workloads.find(({ id }) => id === workload)
     if (found !== undefined) return found
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `the fleet has no workload ${workload}`, { details: { workload, reason: 'missing' } })
   }
@@ -124,7 +119,7 @@ export function nodeNamed(call: Call, node: string): FleetNode {
   }
   return {
     name: node,
-    info: async (options) => memberIn(await readState(call, options)),
+    info: async (options) => memberIn(await readRecords(call, { nodes: [node] }, options)),
     async workloads(options) {
       const state = await readState(call, options)
       const { id } = memberIn(state)

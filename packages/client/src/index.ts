@@ -31,16 +31,18 @@ export type {
   TrustList,
   UnreachablePair,
   UpgradeReport,
+  WorkloadInfo,
   WorkloadState,
   WorkloadStatusName,
 } from './described.js'
 export { type FleetErrorCode, isFleetError } from './errors.js'
 export type { FleetEvent } from './fleet-changes.js'
 export type { FleetClient } from './fleet-client.js'
-export type { FleetProblem, FleetState, WorkloadInfo } from './fleet-state.js'
+export type { FleetProblem, FleetState } from './fleet-state.js'
 export type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
 export type { Created, FleetNode, Machine, MachineOptions, OptionsOf, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
 export type { FleetJob, FleetJobs, JobHandle } from './jobs.js'
+export type { FleetLock, LockOptions } from './lock.js'
 export type { Operations, PreviewedOperation } from './operations.js'
 export type { ImageSource, UploadOptions } from './upload.js'
 export type { ApiWorkloadOptions, AsJson, Invocation, Invoked, MethodOf, WorkloadCalls } from './workload-calls.js'

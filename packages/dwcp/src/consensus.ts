@@ -40,6 +40,7 @@ export {
   type Lease,
   type Lock,
   type LockOptions,
+  type LockRenewal,
   type MemberChanges,
   type OperationResult,
   openKv,

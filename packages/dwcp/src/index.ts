@@ -367,6 +367,7 @@ export type {
   RelayedLink,
   StopOptions,
   UnreachablePair,
+  WorkloadInfo,
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
 export type { Job, JobKind, JobState } from './jobs/job-types.js'

@@ -96,7 +96,7 @@ describe.each([
     const phases: string[] = []
     expect(await program.migrate('c', { onProgress: ({ phase }) => phases.push(phase) })).toMatchObject({ from: 'b', to: 'c' })
     expect(phases).toEqual(expect.arrayContaining(['preparing', 'stopped']))
-    await expect.poll(() => events, WAIT).toContainEqual({ kind: 'moved', workload: name, from: 'b', to: 'c' })
+    await expect.poll(() => events, WAIT).toContainEqual(expect.objectContaining({ kind: 'moved', workload: name, from: 'b', to: 'c' }))
 
     await expect(program.migrate('c')).rejects.toMatchObject({ code: 'ERR_CORE_ADDRESS', details: { reason: 'already-there' } })
 
@@ -104,10 +104,12 @@ describe.each([
     const totals: number[] = []
     expect(await c.drain({ onProgress: ({ total }) => totals.push(total) })).toMatchObject({ moved: [{ workload: name }], stayed: [] })
     expect(totals).toContain(1)
-    await expect.poll(() => events, WAIT).toContainEqual({ kind: 'drain-progress', node: 'c', left: [] })
+    await expect.poll(() => events, WAIT).toContainEqual(expect.objectContaining({ kind: 'drain-progress', node: 'c', left: [] }))
     expect([(await c.info()).isDraining, await c.workloads()]).toEqual([true, []])
     await c.undrain()
-    await expect.poll(() => events, WAIT).toContainEqual({ kind: 'node-changed', node: 'c', state: 'alive', isDraining: false })
+    await expect
+      .poll(() => events, WAIT)
+      .toContainEqual(expect.objectContaining({ kind: 'node-changed', node: 'c', state: 'alive', isDraining: false }))
 
     await program.end()
     await program.waitFor('ended')
@@ -185,7 +187,7 @@ test('a token keeps its rights, and outside a group no node drains another', asy
 test('all waits share one call, and a new one sees the order before it', async () => {
   let open = 0
   const counting = (url: string, init: RequestInit): Promise<Response> => {
-    if (url.endsWith('fleet-watch')) init.signal?.addEventListener('abort', (open++, () => open--))
+    if (url.endsWith('fleet.changes')) init.signal?.addEventListener('abort', (open++, () => open--))
     return fetch(url, init)
   }
   await using fleet = connect({ urls: api.url, token, fetch: counting })
@@ -258,21 +260,20 @@ test('when a gateway closes, its orders have an unknown outcome, and the events 
   expect(counts.begun).toBe(1)
 })
 
-test('a wait that begins as the shared call breaks goes on to the next URL', async () => {
+test('while no node answers there is a gap, which a wait outlasts, and after it a new state', async () => {
   const first = await serveApi(a)
-  const broken = new AbortController()
-  let watches = 0
-  const late: typeof fetch = async (url, init) => {
-    if (++watches === 2) await once(broken.signal, 'abort')
-    return fetch(url, init)
-  }
-  const fleet = connect({ urls: [first.url, api.url], token, fetch: late })
-  await eventsOf(fleet)
-  const waiting = fleet.workloads.get('never').waitFor('ended')
+  let origin = first.url
+  const fleet = connect({ urls: first.url, token, fetch: (url, init) => fetch(origin + new URL(url).pathname, init) })
+  const events = await eventsOf(fleet)
+  const waiting = fleet.workloads.get('meanwhile').waitFor('running')
   await first.close()
-  await expect.poll(() => watches, WAIT).toBeGreaterThan(2)
-  broken.abort()
-  expect(await waiting).toBe('ended')
+  await expect.poll(() => events.at(-1)?.kind, WAIT).toBe('gap')
+  await manage(a).programs.create({ name: 'meanwhile', module })
+  origin = api.url
+  expect(await waiting).toBe('running')
+  await expect
+    .poll(() => events.map(({ kind }) => kind).filter((kind) => /^(state|gap)$/.test(kind)), WAIT)
+    .toEqual(['state', 'gap', 'state'])
   await fails(fleet.invoke('w', 'm', [], { idempotencyKey: 'заказ' }), 'ERR_CORE_OPERATION', 'Latin-1')
 })
 
@@ -282,7 +283,7 @@ test('a durable program stays the same handle through a move, a stop and a failo
   await program.waitFor('running')
   const events = await eventsOf(fleet)
   await program.migrate('c')
-  await expect.poll(() => events, WAIT).toContainEqual({ kind: 'moved', workload: 'ledger', from: 'b', to: 'c' })
+  await expect.poll(() => events, WAIT).toContainEqual(expect.objectContaining({ kind: 'moved', workload: 'ledger', from: 'b', to: 'c' }))
   await program.stop()
   await expect.poll(() => events, WAIT).toContainEqual(expect.objectContaining({ kind: 'status-changed', status: 'stopped' }))
   await program.start()

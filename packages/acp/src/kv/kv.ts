@@ -17,6 +17,7 @@ import { COMPARISONS, FIELDS } from './command-codec.js'
 import type { Engine, KvStatus, Signalled } from './engine.js'
 import { Lease, type LeaseOptions } from './lease.js'
 import { firstInLine, type Lock, type LockOptions, queueUp } from './lock.js'
+import { type LockRenewal, type RemoteLockStore, releaseLock, renewLock } from './remote-lock.js'
 import type { KvEntry, OperationResult, Reply } from './reply.js'
 import type { Selection } from './selection.js'
 import { SnapshotReader } from './snapshot.js'
@@ -135,6 +136,22 @@ export class Kv implements AsyncDisposable {
     return queueUp(this, 'lock', name, '', options)
   }
 
+  /**
+   * Takes or renews a place in the queue of a lock for another process, and follows it until `signal` aborts. Nothing else renews it, so
+   * it ends with that process. `holder` is a string of up to 64 random digits, which that process keeps.
+   *
+   * @throws `signal.reason`; `ERR_KV_LEASE_LOST` when the lock or the place is lost.
+   */
+  renewLock(name: string, holder: string, renewal: LockRenewal): Promise<never> {
+    return renewLock(this.#remoteLocks, name, holder, renewal)
+  }
+
+  /** Gives up the lock or the place that {@link Kv.renewLock} has taken, if it is still there. */
+  async releaseLock(name: string, holder: string, options: Signalled = {}): Promise<void> {
+    checkOptions(options)
+    await releaseLock(this.#remoteLocks, name, holder, options)
+  }
+
   /** Takes part in an election. Resolves when this candidate leads. Releasing the lock resigns. `value` tells others who leads. */
   elect(name: string, value: Uint8Array | string, options: LockOptions = {}): Promise<Lock> {
     return queueUp(this, 'election', name, value, options)
@@ -236,6 +253,10 @@ export class Kv implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  get #remoteLocks(): RemoteLockStore {
+    return { kv: this, submit: (command, options) => this.#submit(options, () => command) }
   }
 
   /** Rejects for a wrong argument. It is not `async`, which would cost each write two more turns. */

@@ -139,3 +139,18 @@ test('sees who is before it in a queue that takes more than one range to read', 
   await kv.delete('lock/x/98')
   await (await lock).release()
 })
+
+test('a lock whose key is deleted is lost, and one that waited under such a key does not get it', async () => {
+  const clock = new ManualClock()
+  const kv = await openKv(new MemoryGroup(clock).join(), { clock })
+  const first = await kv.lock('x', { ttlMs: 100_000 })
+  const second = kv.lock('x', { ttlMs: 100_000 }).catch((error: unknown) => error)
+  await settled()
+  expect(await kv.delete({ prefix: 'lock/' })).toBe(2)
+  await settled()
+  expect([first.signal.reason, await second]).toMatchObject([{ code: 'ERR_KV_LEASE_LOST' }, { code: 'ERR_KV_LEASE_LOST' }])
+  const third = await kv.lock('x')
+  await third.release()
+  await settled()
+  expect([third.signal.aborted, (await kv.status()).leases]).toEqual([false, 0])
+})

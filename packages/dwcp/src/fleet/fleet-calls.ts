@@ -33,6 +33,7 @@ const CHANNEL = 'fleet-calls'
 const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['find', 3_000],
   ['program', 3_000],
+  ['records', 3_000],
   ['news', 3_000],
   ['news-since', 3_000],
   ['expect', 5_000],

@@ -144,6 +144,7 @@ type Request =
   | { readonly kind: 'image'; readonly digest: string; readonly workload?: never }
   | { readonly kind: 'upload' | 'find-upload'; readonly digest: string; readonly isModule?: boolean; readonly workload?: never }
   | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
+  | { readonly kind: 'records'; readonly workloads: readonly WorkloadId[]; readonly workload?: never }
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
   | { readonly kind: 'job.find' | 'job.cancel'; readonly id?: string; readonly why?: string; readonly workload?: never }
   | { readonly kind: 'job.wait' | 'job.witness' | 'job.settle'; readonly record: JobRecord; readonly workload?: never }

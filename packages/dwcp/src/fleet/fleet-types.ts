@@ -271,3 +271,11 @@ export interface NodeFleet {
   /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. `false` cancels a drain that is under way. */
   setDraining(isDraining: boolean): void
 }
+
+/** A workload, whether it runs, is off or is down. Only one that a node has loaded has all of the optional fields that apply to it. */
+export interface WorkloadInfo
+  extends Pick<FleetWorkload, 'id' | 'node' | 'status'>,
+    Partial<Omit<FleetWorkload, 'id' | 'node' | 'status'>> {
+  /** Whether only its disks are on `node`, as with a machine that was stopped. */
+  readonly isOff: boolean
+}

@@ -1,20 +1,19 @@
-import { isDeepStrictEqual } from 'node:util'
-import { LinkedAbort, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { isUnrelated } from '../fleet/disk-records.js'
 import type { FleetMember } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
-import { ADMINISTER, type OperationParts, type Operations, operation, VIEW } from './entry/operation.js'
-import { Count, Described, NoArguments, NoResult, StatusName, Text } from './entry/schemas.js'
+import { ADMINISTER, type OperationParts, type Operations, operation, requireFollower, VIEW } from './entry/operation.js'
+import { Count, Described, Flag, NoArguments, NoResult, StatusName, Text } from './entry/schemas.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
+import { confirmRecords, ownRecordsIn } from './records/confirm-records.js'
+import { changesBetween, changesFor, isOwnOf, NO_RECORDS, type Records, recordsFor } from './records/record-changes.js'
+import { SharedView } from './records/shared-view.js'
 
-/** Changes often come in bursts, for which one view is sent. */
-const COLLECT_MS = 50
-/** A view costs time for each node and workload, so a large fleet waits longer between two, up to this. */
-const COLLECT_MAX_MS = 5000
-const COLLECT_ENTRY_MS = 1
-/** The health of a group can change without a change of the fleet, so it is compared this often. */
-const COMPARE_MS = 1000
+type Seen = Awaited<ReturnType<typeof viewOf>>
+
+/** The most nodes, and the most workloads, that one call may name. */
+const NAMES_MAX = 100
 
 const View = v.object({
   name: Text,
@@ -31,6 +30,24 @@ const View = v.object({
 })
 
 const Watched: v.GenericSchema<unknown, object> = View
+
+const Names = v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX))
+const RECORDS = {
+  nodes: v.array(Described('FleetMember')),
+  workloads: v.array(Described('WorkloadInfo')),
+  problems: HEALTH_FIELDS.problems,
+}
+const Changes: v.GenericSchema<unknown, object> = v.object({
+  isWhole: Flag,
+  tenant: v.optional(Text),
+  ...RECORDS,
+  removedNodes: v.array(Text),
+  removedWorkloads: v.array(Text),
+  solvedProblems: HEALTH_FIELDS.problems,
+})
+
+const sharedViews = new WeakMap<OperationParts['fleet'], SharedView<Seen>>()
+const recordsByView = new WeakMap<Seen, Records>()
 
 /** The operations on a node's fleet. */
 export const FLEET_OPERATIONS: Operations = {
@@ -49,24 +66,41 @@ export const FLEET_OPERATIONS: Operations = {
     args: NoArguments,
     result: NoResult,
     events: Watched,
-    async handle(_args, context) {
-      const { clock } = context.context
-      const { view } = context.fleet
-      using ended = new LinkedAbort(context.signal, context.context.closing)
-      let sent: object | undefined
-      // Ends when the caller cancels or the node closes.
-      for (;;) {
-        const { version } = view
-        const next = await viewOf(context)
-        if (!isDeepStrictEqual(next, sent)) await context.send(next)
-        sent = next
-        await unlessAborted(
-          ended.signal,
-          view.until(() => ended.signal.aborted || view.version !== version, COMPARE_MS),
-        )
-        const bySizeMs = COLLECT_ENTRY_MS * (next.nodes.length + next.workloads.length)
-        await sleep(clock, Math.min(COLLECT_MAX_MS, Math.max(COLLECT_MS, bySizeMs)), ended.signal)
-      }
+    handle: (_args, context) => sharedViewOf(context).follow(context, context.send),
+  }),
+
+  'fleet.records': operation({
+    summary:
+      'Gives one record for each node and each workload, and the problems. With `workloads` or `nodes`, it gives only those, and has each confirmed by its node or by the group. A name is unsure if that has failed. A tenant gets only its own workloads.',
+    ...VIEW,
+    tenants: 'confined',
+    args: v.object({ workloads: v.optional(Names), nodes: v.optional(Names) }),
+    result: v.object({ ...RECORDS, unsureNodes: v.array(Text), unsureWorkloads: v.array(Text) }),
+    async handle({ nodes, workloads }, context) {
+      const { tenant } = context
+      const look = async (): Promise<Records> => recordsOf(await sharedViewOf(context).fresh())
+      const asked = { nodes: (tenant === undefined && nodes) || [], workloads: (workloads ?? []).filter((id) => isOwnOf(tenant, id)) }
+      const found = (nodes ?? workloads) ? await confirmRecords(context, look, asked) : await look()
+      return { unsureNodes: [], unsureWorkloads: [], ...found, ...recordsFor(tenant, found) }
+    },
+  }),
+
+  'fleet.changes': operation({
+    summary:
+      'Sends all of `fleet.records` in an event with `isWhole`, and then only what has changed. These are the news of this node, which may be late: have a removal confirmed by `fleet.records`.',
+    ...VIEW,
+    tenants: 'confined',
+    args: NoArguments,
+    result: NoResult,
+    events: Changes,
+    handle(_args, context) {
+      const { send, tenant } = context
+      requireFollower('fleet.changes', context)
+      return sharedViewOf(context).follow(context, async (view, told) => {
+        const changes = changesFor(tenant, changesBetween(told === undefined ? NO_RECORDS : await recordsOf(told), await recordsOf(view)))
+        if (told === undefined) await send({ isWhole: true, tenant, ...changes })
+        else if (Object.values(changes).some(({ length }) => length > 0)) await send(changes)
+      })
     },
   }),
 
@@ -85,6 +119,32 @@ export const FLEET_OPERATIONS: Operations = {
   }),
 }
 
+/** What other nodes ask of this one about itself. */
+export const FLEET_PEER_OPERATIONS: Operations = {
+  records: operation({
+    summary: 'Gives the record of this node, and those of the named workloads that it has.',
+    right: 'view',
+    args: v.object({ workloads: Names }),
+    result: v.object({ node: v.optional(Described('FleetMember')), workloads: RECORDS.workloads }),
+    handle: async ({ workloads }, context) =>
+      ownRecordsIn(await recordsOf(await sharedViewOf(context).fresh()), context.node.id, workloads),
+  }),
+}
+
+function sharedViewOf({ context, fleet, node, programs, runtime }: OperationParts): SharedView<Seen> {
+  const shared = sharedViews.get(fleet) ?? new SharedView({ context, fleet, node, programs, runtime }, viewOf)
+  sharedViews.set(fleet, shared)
+  return shared
+}
+
+async function recordsOf(view: Seen): Promise<Records> {
+  // The client makes the same records of what a node of 3.4.0 sends. An idle node does not load it.
+  const { workloadsOf } = await import('@dwcp/client/transport')
+  const records = recordsByView.get(view) ?? { nodes: view.nodes, workloads: workloadsOf(view), problems: view.problems }
+  recordsByView.set(view, records)
+  return records
+}
+
 /** Whether a node is gone and the group no longer counts on it, as after a replacement. Gossip still knows it for an hour. */
 function hasLeft({ id, state }: FleetMember, { context: { group }, fleet }: OperationParts): boolean {
   return state === 'gone' && group !== undefined && fleet.view.metadata(id)?.isInGroup === true && !membersOf(group.group).includes(id)
@@ -101,10 +161,10 @@ async function viewOf(parts: OperationParts) {
   const workloads = fleet.workloads().filter((one) => !ownerless.has(one.id))
   const listed = new Set([...workloads, ...down].map((one) => one.id))
   const lost = new Set(down.flatMap((one) => (one.status === 'lost' ? [one.id] : [])))
-  // These have an owner that has not loaded them, or of which gossip has no news.
+  // These have an owner that has not loaded them, or of which gossip has no news. Outside a group, such a one may have ended.
   const unloaded = parts.node
     .workloads()
-    .filter((one) => one.state !== 'ended' && one.status !== 'unknown' && !listed.has(one.id))
+    .filter((one) => one.state !== 'ended' && (one.status !== 'unknown' || group !== undefined) && !listed.has(one.id))
     .map((one) => ({ id: one.id, ...withoutUndefined({ uid: one.uid }), node: one.owner ?? id, status: one.status }))
   return {
     name: fleet.name,

@@ -5,13 +5,12 @@ import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { asAdministrator } from '../membership/group-members.js'
 import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation, operationError } from './entry/operation.js'
-import { Amount, Base64, Count, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
-import { holdLock } from './hold-lock.js'
+import { Base64, Count, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { ADMISSIONS, handOverKeys, rightsKeys } from './kept-rights.js'
+import { LOCK_OPERATIONS } from './lock-operations.js'
 
 type Backup = Parameters<Kv['restore']>[0]
 
-const LOCK_TTL_MS = 10_000
 /** The control plane and the API keep their keys here. Only a key or a prefix that begins with this reaches them. */
 const OWN = { from: 'dwcp/', to: 'dwcp0' }
 /** The keys of their elections are not shown either. A candidate whose key is deleted stands again. */
@@ -147,19 +146,7 @@ export const STORE_OPERATIONS: Operations = {
     },
   }),
 
-  'kv.lock': operation({
-    summary:
-      'Holds a lock from its first event until it is cancelled. Each event `{ token, remainingMs }` says how long it is surely held.',
-    ...INSPECT,
-    isRead: false,
-    args: v.object({ name: v.string(), ttlMs: v.optional(Amount, LOCK_TTL_MS) }),
-    result: NoResult,
-    events: v.object({ token: Count, remainingMs: v.number() }),
-    async handle({ name, ttlMs }, context) {
-      await holdLock(await storeOf(context), name, ttlMs, context)
-      return null
-    },
-  }),
+  ...LOCK_OPERATIONS,
 
   'kv.backup': operation({
     summary: 'Writes the store to a file of the node.',

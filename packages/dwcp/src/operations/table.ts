@@ -13,7 +13,7 @@ import type { Operation } from './entry/operation.js'
 import { UPLOAD_OPERATIONS, UPLOAD_PEER_OPERATIONS } from './entry/uploads.js'
 import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
-import { FLEET_OPERATIONS } from './fleet-operations.js'
+import { FLEET_OPERATIONS, FLEET_PEER_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS, GROUP_PEER_OPERATIONS } from './group-operations.js'
 import { JOB_OPERATIONS, JOB_PEER_OPERATIONS } from './jobs/job-operations.js'
 import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
@@ -64,6 +64,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
 export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
   ...Object.entries({
     ...PEER_OPERATIONS,
+    ...FLEET_PEER_OPERATIONS,
     ...DISK_PEER_OPERATIONS,
     ...SNAPSHOT_PEER_OPERATIONS,
     ...UPLOAD_PEER_OPERATIONS,

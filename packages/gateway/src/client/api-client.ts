@@ -1,6 +1,6 @@
 // This file runs in browsers too, so it uses only what they have.
 import type { Operations, PreviewedOperation, WorkloadCalls } from '@dwcp/client'
-import { callOperation, noAnswer, openApi, resumingJobs, workloadCalls } from '@dwcp/client/transport'
+import { callOperation, callsOver, holdLock, noAnswer, openApi, resumingJobs, workloadCalls } from '@dwcp/client/transport'
 import type { DryRun } from '@dwcp/core'
 import { isDwcpError, olderMessages } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
@@ -71,6 +71,7 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
   const api = openApi([url], { ...access, failure: noAnswer })
   const isLost = (error: unknown): error is Error =>
     isDwcpError(error, 'ERR_CLIENT_UNREACHABLE') || isDwcpError(error, 'ERR_CLIENT_OUTCOME_UNKNOWN')
+  const strictly = callsOver((name, json, given) => callOperation(api, `strict/${name}`, json, given), new AbortController().signal)
   return {
     ...workloadCalls(openApi([url], { ...access, failure })),
     async call(operation: string, args: object, given: ApiCallOptions = {}): Promise<ReturnType<typeof JSON.parse>> {
@@ -82,9 +83,11 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
         )
       })
       const { signal = new AbortController().signal } = given
-      return send(operation, JSON.stringify(args ?? {}), { signal, onEvent: undefined, isRead: false }).catch((error: unknown) =>
-        Promise.reject(isLost(error) ? failure(error.message, error.cause) : error),
-      )
+      const answer =
+        operation === 'kv.lock'
+          ? holdLock(strictly, args, { signal, onEvent: given.onEvent })
+          : send(operation, JSON.stringify(args ?? {}), { signal, onEvent: undefined, isRead: false })
+      return answer.catch((error: unknown) => Promise.reject(isLost(error) ? failure(error.message, error.cause) : error))
     },
   }
 }

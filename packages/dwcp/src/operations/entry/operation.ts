@@ -120,4 +120,9 @@ export function parseArguments<Args>(schema: v.GenericSchema<unknown, Args>, arg
   )
 }
 
+/** @throws `ERR_CORE_OPERATION` if the caller takes no events, although the operation tells nothing in another way. */
+export function requireFollower(name: string, { isFollowed }: Pick<OperationContext, 'isFollowed'>): void {
+  if (!isFollowed) throw operationError(`"${name}" answers only with events, and this call takes none`)
+}
+
 export const operationError = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', message)

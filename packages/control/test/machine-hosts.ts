@@ -1,10 +1,11 @@
 // Members with real QEMUs that run only their firmware. A test writes to their disks through a monitor, as a guest's driver would.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { killQemusIn } from '@dwcp/compliance'
 import type { NodeOptions } from '@dwcp/core'
 import { inspectHost, machineDirectory } from '@dwcp/core/machines'
 import { onTestFinished, type TestOptions } from 'vitest'
@@ -37,10 +38,7 @@ export async function startHost(
   onTestFinished(async () => {
     await member.control.close()
     await member.node.close()
-    for (const name of readdirSync(disks)) {
-      const pid = existsSync(join(disks, name, 'pid')) ? Number(readFileSync(join(disks, name, 'pid'), 'utf8')) : 0
-      if (pid > 0 && existsSync(`/proc/${pid}/fd/3`)) process.kill(pid, 'SIGKILL')
-    }
+    killQemusIn(disks)
   })
   const fileOf = (machine: string, name: string): string => join(machineDirectory(disks, machine), name)
   return {

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
+import { killQemusIn } from '@dwcp/compliance'
 import { machineDirectory } from '@dwcp/core/machines'
 
 export const HOSTS = ['a', 'b', 'c'] as const
@@ -112,6 +113,7 @@ export class ThreeHosts implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const name of this.#hosts.keys()) await this.kill(name, { node: true, guest: true })
+    killQemusIn(this.#directory)
     for (const socket of this.#links.keys()) socket.destroy()
     for (const { relay } of this.#hosts.values()) relay.close()
   }

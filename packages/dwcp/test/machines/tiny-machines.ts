@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
+import { killQemusIn } from '@dwcp/compliance'
 import type { Durability, HostingDriver, HostingTarget, HostTraits, ReplicaDisk } from '@dwcp/interface'
 import { createQemuDriver, inspectHost, type MachineHost, machineDirectory } from '@dwcp/migration/qemu'
 import { expect, onTestFinished } from 'vitest'
@@ -170,8 +171,7 @@ export async function openSite(
   }
   onTestFinished(async () => {
     await site.node.close()
-    const left = await pid()
-    if (left > 0 && existsSync(`/proc/${left}`)) process.kill(left, 'SIGKILL')
+    killQemusIn(root)
     await rm(root, { recursive: true, force: true, maxRetries: 3 })
   })
   return site
@@ -186,10 +186,9 @@ export function limitRoom(site: Site, mib: number): boolean {
     return false
   }
   onTestFinished(async () => {
-    // The site cleans up later, when the file with QEMU's id is gone.
+    // The site cleans up later, when QEMU's directory no longer has its path.
     await site.node.close()
-    const left = await site.pid()
-    if (left > 0 && existsSync(`/proc/${left}`)) process.kill(left, 'SIGKILL')
+    killQemusIn(dirname(directory))
     execFileSync('umount', ['-l', dirname(directory)])
   })
   return true

@@ -28,8 +28,9 @@ test('every status of a workload is a sentence', () => {
   expect(of('waiting')).toBe('w is blocked: its source may take it back')
 })
 
-test('revive is not suggested for a workload that waits for a keeper', () => {
+test('revive is not suggested for a workload that waits for a keeper, or for a machine that boots again', () => {
   const durable = { condition: 'failed', keepers: ['a', 'b'], wanted: 2, unsafeBytes: 0, checkpointAgeMs: 0 } as const
   expect(of('waiting', { durable })).toContain('dwcp revive w')
+  expect(of('waiting', { durable, kind: 'qemu', reason: 'QEMU has ended' })).toBe('w has failed: QEMU has ended')
   expect(of('waiting', { reason: 'start b', durable: { ...durable, waitsForKeeper: true } })).toBe('w is blocked: start b')
 })

@@ -30,6 +30,7 @@ export function workloadText({
   reason,
   phase,
   durable,
+  kind,
   outlivesNode,
   condition,
   whyEmulated,
@@ -37,8 +38,10 @@ export function workloadText({
   if (state === 'moved') return `${id} has moved to ${owner ?? 'another node'} (epoch ${epoch})`
   const here = `here (epoch ${epoch})${durable ? `, copies ${copiesText(durable)}` : ''}`
   const why = reason ?? (condition?.problem && `it ${condition.problem}`)
+  // A durable machine boots again by itself. Where it does not, its reason says what to do.
+  const waitsForRevival = durable?.condition === 'failed' && kind !== 'qemu'
   if (status === 'failed')
-    return `${id} has failed: ${why ?? 'no reason was given'}${durable?.condition === 'failed' ? `; its state is kept: dwcp revive ${id}` : ''}`
+    return `${id} has failed: ${why ?? 'no reason was given'}${waitsForRevival ? `; its state is kept: dwcp revive ${id}` : ''}`
   if (state === 'ended') return `${id} ${status === 'lost' ? 'is lost' : 'has ended'}: ${reason ?? 'no reason was given'}`
   if (status === 'running') return `${id} runs ${here}${whyEmulated ? `; it ${emulationText(whyEmulated)}` : ''}`
   if (state === 'settling' && status === 'blocked' && why === undefined)

@@ -358,7 +358,7 @@ export class WorkloadTable {
     }
     const ofDurable = this.#durable?.owned(id) && this.#durable.loaded.describe(Object.assign({}, grant, this.#durable.keepers?.status(id)))
     if (ofDurable && (workload === undefined || ofDurable.durable?.condition === 'failed'))
-      return { id, state: 'waiting', epoch, owner, ...ofDurable }
+      return { id, state: 'waiting', epoch, owner, ...withoutUndefined({ kind: this.#parts.kind(id) }), ...ofDurable }
     if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
     if (phase === undefined && this.#finished.has(workload))
       return { id, state: 'ended', epoch, owner, ...ofDurable, reason: FINISHED, cause: 'finished' }

@@ -1,10 +1,12 @@
 // Whether this node can give an arriving machine what it has on its source.
+import { HANG_MS, HangWatch } from '@dwcp/base'
 import type { Region, WorkloadManifest } from '@dwcp/interface'
 import type { MachineDefinition } from '../../definition.js'
 import { mib } from '../../disks/disk-room.js'
 import { describeMedia, readDrives } from '../../disks/open-drives.js'
 import { machineError } from '../../errors.js'
 import { MachineFiles, type MachineRecord } from '../../machine-files.js'
+import { stallMsOf } from '../../memory-padding.js'
 import { type Launch, QemuProcess } from '../../qemu-process.js'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 import type { TargetMemory } from '../../stream/stream-writer.js'
@@ -69,4 +71,16 @@ export async function requireMemory(definition: MachineDefinition): Promise<void
   const freeBytes = freeMemoryBytes() + (await hugePageBytesFor(definition))
   const message = `there is no room for ${name}: it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`
   if (memory > freeBytes) throw machineError('ERR_MACHINE_NO_ROOM', message)
+}
+
+/** Kills a QEMU that hangs while it takes the rounds of a move. Its standby would otherwise count as ready, and hold its order up. */
+export function killIfHanging(qemu: QemuProcess, definition: MachineDefinition, isTakingRounds: () => boolean): HangWatch {
+  const limitMs = HANG_MS + stallMsOf(definition)
+  return new HangWatch({
+    limitMs,
+    ask: () => qemu.qmp.status(),
+    isExcused: () => !isTakingRounds(),
+    reason: () => new Error(`its QEMU has not answered for ${Math.round(limitMs / 1000)} s`),
+    onChange: () => void (isTakingRounds() && qemu.isAlive && process.kill(qemu.pid, 'SIGKILL')),
+  })
 }

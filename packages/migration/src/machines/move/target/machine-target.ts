@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { invariant, messageOf } from '@dwcp/base'
+import { type HangWatch, invariant, messageOf } from '@dwcp/base'
 import {
   type Digest,
   DwcpError,
@@ -35,7 +35,7 @@ import { requireSameDefinition } from '../requirements.js'
 import { Hints, sweepHints } from '../reuse/hints.js'
 import { EXTENSION, invalid } from '../reuse/notes.js'
 import type { PageSourceFile } from '../reuse/page-source-file.js'
-import { type ArrivingMemory, requireMemory, requireSameMachine, tryBeside } from './arrival-checks.js'
+import { type ArrivingMemory, killIfHanging, requireMemory, requireSameMachine, tryBeside } from './arrival-checks.js'
 import { createForArrival, hasCopyOf, removeOldCopy, seedImagesFor, setOldCopyAside } from './arrival-disks.js'
 import { ArrivalNotes } from './arrival-notes.js'
 import { type ArrivalPlan, chooseArrival } from './choose-arrival.js'
@@ -104,6 +104,7 @@ export class MachineTarget implements HostingTarget {
   /** Set once the directory holds nothing but a copy. */
   #files: MachineFiles | undefined
   #qemu: QemuProcess | undefined
+  #watch: HangWatch | undefined
   #cable: Cable | undefined
   #prepared: Prepared | undefined
   #writer: StreamWriter | undefined
@@ -192,6 +193,7 @@ export class MachineTarget implements HostingTarget {
 
   async discard(): Promise<void> {
     this.#connections.abort()
+    this.#watch?.[Symbol.dispose]()
     this.#notes.replies.fail(this.#connections.signal.reason)
     this.#cable?.unplug('detached')
     const qemu = this.#qemu
@@ -254,6 +256,7 @@ export class MachineTarget implements HostingTarget {
     this.former = plan.state
     onLikely?.()
     const { memory, qemu } = await this.#launch(plan, { files, launch, lineage, manifest, record, room })
+    this.#watch = killIfHanging(qemu, definition, () => this.#state === 'disks' || this.#state === 'memory')
     // The frames of the pause arrive before the guest does.
     this.#cable = this.#site.network.cableOf(record, qemu)
     await Promise.all([
@@ -391,7 +394,7 @@ export class MachineTarget implements HostingTarget {
       await sleep(LAST_WORDS_MS, undefined, { signal: qemu.qmp.closed }).catch(() => undefined)
       throw machineError(
         'ERR_MACHINE_QEMU',
-        `${record.id} could not be loaded on its target: ${messageOf(qemu.qmp.closed.reason ?? error)}`,
+        `${record.id} could not be loaded on its target: ${messageOf(this.#watch?.signal.reason ?? qemu.qmp.closed.reason ?? error)}`,
         error,
       )
     }

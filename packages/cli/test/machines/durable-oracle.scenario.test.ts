@@ -129,6 +129,28 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       else await after(victim, to)
       await moving
     }
+    let freshFiles = 0
+    /** Changes one of the two copies in a file that no comparison has read, and moves the machine to its replica. */
+    const rotFresh = async (owner: HostName, copy: 'owner' | 'replica'): Promise<void> => {
+      const to = await replicaOf(owner)
+      const word = `fresh-${String(++freshFiles).padStart(4, '0')}`
+      const inGuest = (script: string) => eventually(async () => lab.through(await portOn(await settled(), 80)).shell(script))
+      // The word is put together in the guest, so that only the file has it.
+      await inGuest(`(head -c 131072 /dev/urandom; printf %s ${word} -rots; head -c 131072 /dev/urandom) > /data/fresh; sync`)
+      const directory = machineDirectory(join(lab.directory, copy === 'owner' ? owner : to, 'machines'), 'guest')
+      const path = join(copy === 'owner' ? directory : `${directory}.kept`, 'disk-0.qcow2')
+      await eventually(async () => {
+        const at = (await readFile(path)).indexOf(`${word}-rots`)
+        expect(at, 'the place that rots').toBeGreaterThan(0)
+        await using file = await open(path, 'r+')
+        await file.write('STALE', at)
+      })
+      // The replica may find its rot first, and so may a check in the background.
+      await move(owner, to).catch(() => undefined)
+      await verified()
+      const found = await inGuest(`echo 3 > /proc/sys/vm/drop_caches; grep -c ${word}-rots /data/fresh; true`)
+      expect(found, 'the fresh file, read from the disk').toMatch(/^1/)
+    }
     // A short run has the first ones.
     const faults: Readonly<Record<string, (owner: HostName) => Promise<unknown>>> = {
       move: (owner) => move(owner),
@@ -187,6 +209,8 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
         expect(await inGuest(`${CACHED} | cmp - /data/cached; echo $?`), 'the cached file').toMatch(/^0\s*$/)
         await hosts.call(await settled(), 'copies.verify', { workload: 'guest' })
       },
+      'move to a replica that has rotted in fresh data': (owner) => rotFresh(owner, 'replica'),
+      'move from an owner that has rotted in fresh data': (owner) => rotFresh(owner, 'owner'),
       async 'kill all hosts'() {
         await Promise.all(HOSTS.map((name) => hosts.kill(name, { node: true, guest: true })))
         await Promise.all(HOSTS.map((name) => moment().then(() => hosts.start(name))))
@@ -235,9 +259,9 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
         standby = index % 2 === 0 ? await replicaOf(owner, random() < 0.75) : undefined
         await eventually(() => standby && prepare(owner, standby))
         if (standby) await delay(random() * 2000)
-        if (FAULTS > names.length)
+        if (FAULTS > names.length || chosen.length > 0)
           process.stderr.write(
-            `${index + 1}: ${name}, with ${owner} as the owner${standby ? ` and a standby on ${standby}` : ''}, after ${judge.answers} answers\n`,
+            `${index + 1}: ${name}, with ${owner} as the owner${standby ? ` and a standby on ${standby}` : ''}, after ${judge.answers} answers and ${Math.round(performance.now() / 1000)} s\n`,
           )
         await faults[name]?.(owner)
         await settled()

@@ -1,4 +1,4 @@
-// A move makes one copy of a machine the truth. Disks have no checksums of their own, so only the other copies can show that it is sound.
+// A move makes one copy of a machine the truth. Checksums cover only a part of its disks, so only the other copies can show that it is sound.
 import { sleep } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { askToVerify } from '../durable/ask-to-verify.js'

@@ -90,7 +90,7 @@ export class Drain {
     this.#preparation = done
     using ending = this.#limit('was not ready')
     const { signal } = ending
-    const choice = { comparesAll: true, toUntrusted: this.#options.toUntrusted === true }
+    const choice = { toUntrusted: this.#options.toUntrusted === true }
     const machines = this.#here().filter((id) => table.find(id)?.standBy !== undefined)
     await this.#inTurns(machines, async (workload) => {
       try {

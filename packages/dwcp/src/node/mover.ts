@@ -66,15 +66,12 @@ export class Mover {
     return this.#parts.migrator.prefetch(here, target, options)
   }
 
-  /**
-   * Gives a node a standby of a machine. A drain, which runs guests on their replicas without a further comparison, `comparesAll`.
-   * Otherwise the copies are compared only where the move would do that.
-   */
+  /** Gives a node a standby of a machine. The copies are compared first, since the order has no time for that. */
   async prepare(
     workload: WorkloadId,
     to: NodeId | Address | undefined,
     options: PrefetchOptions,
-    { comparesAll = false, toUntrusted = false }: { readonly comparesAll?: boolean; readonly toUntrusted?: boolean } = {},
+    { toUntrusted = false }: Pick<MoveAwayOptions, 'toUntrusted'> = {},
   ): Promise<FleetMigrationReport> {
     const { clock, closing, disks, ownership, scheduler, standbys, table } = this.#parts
     const startedMs = clock.monotonicMs()
@@ -85,12 +82,12 @@ export class Mover {
     for (let looks = 0; looks < START_NOTED.looks && (await disks.local.stored(workload))?.note.isToStart; looks++)
       await sleep(clock, START_NOTED.lookMs, options.signal ?? closing)
     const compare = (): Promise<readonly NodeId[]> => compareRunning(this.#parts, workload, options.signal ?? closing)
-    let compared = comparesAll ? await compare() : undefined
+    let compared: readonly NodeId[] | undefined
     const prepareOn = async (target: NodeId): Promise<FleetMigrationReport> => {
       const check = (): Promise<void> => this.#requireTarget(workload, target)
       const announce = (signal: AbortSignal): Promise<void> => check().then(() => this.#announce(workload, target, signal, true))
       await check()
-      if (!this.#isKeeper(workload, target)) compared ??= await compare()
+      compared ??= await compare()
       const { memoryBytes } = await here.stats()
       const kept = await standbys
         .keep(here, target, { ...options, memoryBytes, compared, check, announce })
@@ -99,6 +96,8 @@ export class Mover {
       return { workload, from: this.#self, to: target, epoch, totalMs: clock.monotonicMs() - startedMs, pausedMs: 0, ...kept }
     }
     if (to !== undefined && !scheduler.isAuto(to)) return prepareOn(await this.peerAt(to, options.signal))
+    // A bad replica is replaced before the best node is chosen.
+    compared = await compare()
     return this.#onBestNode(here, { toUntrusted }, prepareOn)
   }
 

@@ -1,25 +1,44 @@
 // The places where the copy of a machine can go bad. Those of programs are in ../durable/bad-copies.scenario.test.ts.
-import { readdir, readFile, rename, rm } from 'node:fs/promises'
+import { mkdtemp, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { setTimeout as delay } from 'node:timers/promises'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Health } from '../../src/index.ts'
 import { copyProblems, FILE_FAULTS, findings, listCopies } from '../durable/file-faults.ts'
-import { answer, durableOn, openTrio, SOON, whole } from './kept-sites.ts'
+import { answer, durableOn, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { host, qemuImg, type Site } from './tiny-machines.ts'
 
 const PATTERN = 0x5a
+const FRESH = 0x6b
 const ROTTEN = Buffer.of(...Buffer.alloc(16, PATTERN), PATTERN ^ 1, ...Buffer.alloc(16, PATTERN))
 const keptDisk = ({ directory }: Site) => join(`${directory}.kept`, 'disk-0.qcow2')
 const placeIn = async (path: string) => [path, (await readFile(path)).indexOf(Buffer.alloc(4096, PATTERN)) + 70_000] as const
 
-async function openMachine(replicas = 1) {
-  const { named, sites } = await openTrio({}, { verifyBytesPerSecond: 0 })
+async function writeSynced(site: Site, pattern: number, range: string): Promise<void> {
+  await site.onDisk(`write -P ${pattern} ${range}`)
+  await site.onDisk('flush')
+  await answer(site)
+}
+
+/** Changes a byte in a run of `FRESH`, as soon as the file has it. */
+async function rotFresh(path: string): Promise<void> {
+  const find = async () => (await readFile(path)).indexOf(Buffer.alloc(512, FRESH))
+  await expect.poll(find, SOON).toBeGreaterThan(0)
+  await FILE_FAULTS.changed(path, (await find()) + 100)
+}
+
+/** @param source - Of the pattern. No checksum covers one that is in the image, until the copies have been compared. */
+async function openMachine(replicas = 1, source: 'guest' | 'image' = 'guest') {
+  const folder = await mkdtemp(join(tmpdir(), 'dwcp-image-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  const from = join(folder, 'pattern.raw')
+  if (source === 'image') await writeFile(from, Buffer.alloc(10 << 20).fill(PATTERN, 8 << 20))
+  const { named, sites } = await openTrio(source === 'image' ? { disks: [{ size: '64MiB', from }] } : {}, { verifyBytesPerSecond: 0 })
   const [a] = sites
   await a.node.run({ machine: 'vm' }, { durable: { takeOverMs: 5000, replicas } })
   await whole(a)
-  await a.onDisk(`write -P ${PATTERN} 8M 2M`)
-  await a.onDisk('flush')
-  await answer(a)
+  if (source === 'guest') await writeSynced(a, PATTERN, '8M 2M')
   /** Waits until all copies that count are verified. */
   const settled = async () => {
     const counted = async () => {
@@ -97,8 +116,64 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     await writing
   })
 
+  test.for([
+    ['keeper', 'a page', '9M 4k'],
+    ['owner', 'a page', '9M 4k'],
+    ['keeper', 'a sector', `${(9 << 20) + 1024} 512`],
+    ['owner', 'a sector', `${(9 << 20) + 1024} 512`],
+    ['owner', 'what lies beside a page', '8704k 4k'],
+  ] as const)('is told from the only other one on the %s, in %s that was written since their comparison', async ([role, what, range]) => {
+    const { a, settled } = await openMachine(1, 'image')
+    const { keeper, owner } = await settled()
+    await writeSynced(a, FRESH, range)
+    const path = role === 'owner' ? owner.disk : keptDisk(keeper)
+    await (what.includes('beside') ? FILE_FAULTS.changed(...(await placeIn(path))) : rotFresh(path))
+    expect(await findings(a.node)).toContain(`vm on ${(role === 'owner' ? owner : keeper).node.id}: bad`)
+    expect((await settled()).owner).toBe(role === 'owner' ? keeper : owner)
+  })
+
+  test('is told by the checksums of the keeper after the node of the owner has restarted', async () => {
+    const { a, named } = await openMachine()
+    const keeper = named((await whole(a))[0])
+    await writeSynced(a, FRESH, '20M 4k')
+    // A catch-up sends what was written since the last mark, and so takes its checksums away.
+    await delay(6000)
+    await answer(a)
+    await a.restart()
+    await whole(a)
+    await rotFresh(a.disk)
+    expect(await findings(keeper.node)).toContain('vm on a: bad')
+  })
+
+  test('that has lost a fresh write does not get the guest by a move', async () => {
+    const { a, settled } = await openMachine()
+    const { keeper } = await settled()
+    const pid = await a.pid()
+    await writeSynced(a, FRESH, '9M 4k')
+    await rotFresh(keptDisk(keeper))
+    const rotten = await open(keptDisk(keeper))
+    onTestFinished(() => rotten.close())
+    // If the copy is found bad before the move has chosen it, the disks are sent.
+    const hasMoved = await a.node.migrate('vm', keeper.node.id, { exceedDowntime: true }).then(Boolean, () => false)
+    if (hasMoved) expect((await stat(keeper.disk)).ino).not.toBe((await rotten.stat()).ino)
+    else expect(await a.pid()).toBe(pid)
+    expect((await readFile((await settled()).owner.disk)).includes(Buffer.alloc(4096, FRESH))).toBe(true)
+  })
+
+  test('that has lost a fresh write leaves a failover to the next replica', async () => {
+    const { a, named } = await openMachine(2)
+    const [first, second] = (await whole(a)).map(named) as [Site, Site]
+    await writeSynced(a, FRESH, '9M 4k')
+    await rotFresh(keptDisk(first))
+    await killHost(a)
+    await expect
+      .poll(() => [first, second].find((site) => durableOn(site)?.condition === 'short of copies')?.node.id, SOON)
+      .toBe(second.node.id)
+    expect((await readFile(second.disk)).includes(Buffer.alloc(4096, FRESH))).toBe(true)
+  })
+
   test('is kept and reported while nothing says which of two is right, until the operator takes one away', async () => {
-    const { a, named, settled } = await openMachine()
+    const { a, named, settled } = await openMachine(1, 'image')
     const keeper = named((await whole(a))[0])
     await FILE_FAULTS.changed(...(await placeIn(a.disk)))
     expect(await findings(keeper.node)).toEqual(['vm on a: differs'])
@@ -156,7 +231,7 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
   })
 
   test('that differs from the replica is not confirmed by a new copy, and that replica is neither drained nor removed', async () => {
-    const { a, named } = await openMachine()
+    const { a, named } = await openMachine(1, 'image')
     const keeper = named((await whole(a))[0])
     await FILE_FAULTS.changed(...(await placeIn(a.disk)))
     expect(await keeper.node.drain()).toMatchObject({ copies: ['vm'] })

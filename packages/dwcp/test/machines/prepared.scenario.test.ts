@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { HANG_MS } from '@dwcp/base'
 import type { StateChunk } from '@dwcp/interface'
 import { describe, expect, test } from 'vitest'
 import type { NodeOptions, StandbyStatus } from '../../src/index.ts'
@@ -188,6 +189,15 @@ describe.skipIf(host.problem !== undefined)('a prepared move', { timeout: 120_00
     await b.expectRunning()
   })
 
+  test('whose standby is frozen ends without an order', async () => {
+    const { a, b, prepare } = await openPair()
+    await prepare()
+    process.kill(await b.pid(), 'SIGSTOP')
+    await expect.poll(() => standbyOn(a), { timeout: 2 * HANG_MS }).toBeUndefined()
+    await a.node.migrate('vm', 'b', PATIENT)
+    await b.expectRunning()
+  })
+
   test('is adopted while its first round is under way, and can be cancelled then', async () => {
     const { a, b, prepare } = await openPair()
     for (const isCancelled of [true, false]) {
@@ -346,16 +356,30 @@ describe.skipIf(host.problem !== undefined)('a prepared move of a durable machin
     expect([await replica.pid(), atSwitchMs]).toEqual([pid, preparedMs ?? 'a time'])
   })
 
-  test('of a drain whose replica rots afterwards comes back, and the drain does not call it moved while it is here', async () => {
-    const { named, owner, replica } = await openDurable()
-    await owner.node.drain(PREPARE)
-    const before = join(owner.definitions, 'before.raw')
-    await qemuImg('convert', '-U', '-O', 'raw', owner.disk, before)
-    await rot(replica)
-    const { moved, stayed } = await owner.node.drain()
-    const runsOn = owner.node.ownership.known('vm')?.owner
-    expect([moved.map(({ to }) => to), stayed.length]).toEqual(runsOn === owner.node.id ? [[], 1] : [[runsOn], 0])
-    expect(await qemuImg('compare', '-U', before, named(runsOn).disk)).toContain('identical')
+  test.for(['old', 'fresh'])(
+    'of a drain whose replica then rots in %s data comes back, and is not called moved while it is here',
+    async (age) => {
+      const { named, owner, replica } = await openDurable()
+      await owner.node.drain(PREPARE)
+      if (age === 'fresh')
+        await owner
+          .onDisk(`write -P ${PATTERN} 8M 2M`)
+          .then(() => answer(owner))
+          .then(() => delay(2000))
+      const before = join(owner.definitions, 'before.raw')
+      await qemuImg('convert', '-U', '-O', 'raw', owner.disk, before)
+      await rot(replica)
+      const { moved, stayed } = await owner.node.drain()
+      const runsOn = owner.node.ownership.known('vm')?.owner
+      expect([moved.map(({ to }) => to), stayed.length]).toEqual(runsOn === owner.node.id ? [[], 1] : [[runsOn], 0])
+      expect(await qemuImg('compare', '-U', before, named(runsOn).disk)).toContain('identical')
+    },
+  )
+
+  test('compares the copies first, also if its target is a replica', async () => {
+    const { owner, replica } = await openDurable()
+    await owner.node.migrate('vm', replica.node.id, PREPARE)
+    expect((await listCopies(owner.node)).copies).toMatchObject([{ verifiedMs: expect.any(Number) }, { verifiedMs: expect.any(Number) }])
   })
 
   test.for(['drain', 'migrate'] as const)('by %s does not let a drain run the guest on a rotten replica', async (by) => {

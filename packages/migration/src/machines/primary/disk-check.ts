@@ -52,16 +52,22 @@ export interface CheckAnswer {
   readonly digest?: string | undefined
   /** Beside `digest`: the one on which all copies agreed when this keeper was the owner, if nothing was written there since. */
   readonly agreed?: string | undefined
+  /** Beside `digest`: the checksums that this keeper has of the chunk's pages and sectors. */
+  readonly pageSums?: Uint8Array | undefined
+  readonly sectorSums?: Uint8Array | undefined
   readonly bytes?: Uint8Array | undefined
   readonly exists?: boolean | undefined
   readonly fault?: string | undefined
 }
 
+const Bytes = v.optional(v.custom<Uint8Array>(isUint8Array))
 export const CheckAnswerSchema: v.GenericSchema<unknown, CheckAnswer> = v.object({
   chunks: v.optional(v.array(Count)),
   digest: v.optional(v.string()),
   agreed: v.optional(v.string()),
-  bytes: v.optional(v.custom<Uint8Array>(isUint8Array)),
+  pageSums: Bytes,
+  sectorSums: Bytes,
+  bytes: Bytes,
   exists: v.optional(v.boolean()),
   fault: v.optional(Reason),
 })
@@ -69,15 +75,21 @@ export const CheckAnswerSchema: v.GenericSchema<unknown, CheckAnswer> = v.object
 /** Names the chunk of a disk that has this byte. */
 export const keyOf = (disk: number, offsetBytes: number): number => Math.floor(offsetBytes / CHUNK_BYTES) * 256 + disk
 
-/** Names the chunks that a write changes. */
-export function* keysOf({ disk, lengthBytes, offsetBytes }: DiskWrite): Generator<number> {
-  for (let at = offsetBytes - (offsetBytes % CHUNK_BYTES); at < offsetBytes + lengthBytes; at += CHUNK_BYTES) yield keyOf(disk, at)
+/** Says in a message which chunk a place lies in. */
+export const placeInWords = ({ disk, offsetBytes }: DiskWrite): string =>
+  `the MiB at byte ${offsetBytes - (offsetBytes % CHUNK_BYTES)} of disk ${disk}`
+
+/** The part of each chunk that a write changes, without its bytes. */
+export function* piecesOf({ disk, lengthBytes, offsetBytes }: DiskWrite): Generator<DiskWrite> {
+  const endBytes = offsetBytes + lengthBytes
+  for (let at = offsetBytes; at < endBytes; at += CHUNK_BYTES - (at % CHUNK_BYTES))
+    yield { disk, offsetBytes: at, lengthBytes: Math.min(endBytes - at, CHUNK_BYTES - (at % CHUNK_BYTES)) }
 }
 
 /** Whether the disk itself has failed, and was not only full. After that, the page cache may have what the disk lacks. */
 export const isInputOutputError = (error: unknown): boolean => isDwcpError(error) && error.details['isInputOutputError'] === true
 
-/** Reads from a disk what a question asks for. */
+/** Reads from a disk what a question asks for. A digest comes with its `bytes`, which are too many for a message. */
 export async function readDisk(client: NbdClient, reading: Reading, files: MachineFiles): Promise<CheckAnswer> {
   const { disk, lengthBytes, offsetBytes, step } = reading
   try {
@@ -87,8 +99,9 @@ export async function readDisk(client: NbdClient, reading: Reading, files: Machi
       return { chunks }
     }
     const bytes = await readRange(client, reading)
-    if (step === 'digest') await Hints.of(files, disk).noteBytes(offsetBytes, bytes)
-    return step === 'bytes' ? { bytes } : { digest: Buffer.from(await (await loadHash()).xxh3_128Async(bytes)).toString('base64') }
+    if (step === 'bytes') return { bytes }
+    await Hints.of(files, disk).noteBytes(offsetBytes, bytes)
+    return { bytes, digest: Buffer.from(await (await loadHash()).xxh3_128Async(bytes)).toString('base64') }
   } catch (error) {
     if (!isInputOutputError(error)) throw error
     return { fault: `disk ${disk} cannot be read from byte ${offsetBytes} on` }

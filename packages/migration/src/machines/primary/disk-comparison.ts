@@ -17,12 +17,14 @@ import {
   type CheckQuestion,
   FileWatch,
   keyOf,
-  keysOf,
   PIECE_BYTES,
+  piecesOf,
+  placeInWords,
   type Reading,
   readDisk,
   WINDOW_BYTES,
 } from './disk-check.js'
+import { DiskChecksums } from './disk-checksums.js'
 
 interface ComparisonParts {
   readonly qemu: QemuProcess
@@ -61,8 +63,6 @@ const EXPORT_PREFIX = 'dwcp-compare-'
 /** How soon after a write the length of the files is noted. A cut shows by that only if it takes more than they have grown since. */
 const GROWTH_MS = 200
 
-const describe = ({ disk, offsetBytes }: Place): string => `the MiB at byte ${offsetBytes} of disk ${disk}`
-
 function refuseFor(reason: string | undefined): void {
   if (reason !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks on its owner are not copied, because ${reason}`)
 }
@@ -71,15 +71,14 @@ function refuseFor(reason: string | undefined): void {
  * Compares the disks of a running machine with those of its keepers, chunk by chunk. The guest is never held. What it writes during the
  * comparison of a chunk is left out, since all copies have just got those bytes anew.
  *
- * Where copies differ, the digest on which they last agreed decides, if the guest has not written there since. Otherwise a majority does.
+ * Where copies differ, the checksums of what the guest has written, or of what they last agreed on, decide. Otherwise a majority does.
  */
 export class DiskComparison {
-  /** The agreed digests when the guest last stopped for a move. If it has left, they say which side of that move has rotted. */
-  digestsAtHandOver: Map<number, string> | undefined
+  /** The checksums when the guest last stopped for a move. If it has left, they say which side of that move has rotted. */
+  checksumsAtHandOver: DiskChecksums | undefined
   readonly #parts: ComparisonParts
   readonly #watch: FileWatch
-  /** The digests on which all copies have agreed, of the chunks that were not written since. */
-  readonly #agreed = new Map<number, string>()
+  #checksums = new DiskChecksums()
   /** The keepers whose copies differ from this node's while nothing decides, each with the first such place. `OWN` stands for a change in all. */
   readonly #disputes = new Map<string, string>()
   /** The keepers that were once found equal to all others. Any other may only repeat the damage that these disks had when it was filled. */
@@ -101,14 +100,12 @@ export class DiskComparison {
   }
 
   noteWrite(write: DiskWrite): void {
-    const { bytes, disk, lengthBytes, offsetBytes } = write
+    const { bytes, disk, offsetBytes } = write
     if (bytes !== undefined) void Hints.of(this.#parts.files, disk).noteBytes(offsetBytes, bytes)
     if (!this.#isLookDue) setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
     this.#isLookDue = true
-    for (const key of keysOf(write)) {
-      this.#agreed.delete(key)
-      if (this.#current?.key === key) this.#current.writes.push({ disk, lengthBytes, offsetBytes })
-    }
+    this.#checksums.noteWrite(write)
+    for (const piece of piecesOf(write)) if (this.#current?.key === keyOf(disk, piece.offsetBytes)) this.#current.writes.push(piece)
   }
 
   /** Notes how long the files are, so that a later cut is found. */
@@ -117,15 +114,15 @@ export class DiskComparison {
   }
 
   /** Call this when writes may have gone unheard. */
-  forgetDigests(): void {
-    this.#agreed.clear()
+  forgetChecksums(): void {
+    this.#checksums = new DiskChecksums()
   }
 
   /** @param tap - Has aborted if writes may have gone unheard. */
   handOver(tap: AbortSignal | undefined): void {
     // A comparison that was under way when the move began may have found something since.
     refuseFor(this.#damage ?? this.#difference)
-    this.digestsAtHandOver = tap?.aborted === false ? this.#agreed : undefined
+    this.checksumsAtHandOver = tap?.aborted === false ? this.#checksums : undefined
   }
 
   /** Call this before these disks overwrite a copy. @param keeper - Without one, they are about to move, which may overwrite any copy. */
@@ -226,13 +223,18 @@ export class DiskComparison {
     const answers = await this.#readAll(pass, client, { ...place, step: 'digest' })
     const digests = new Map([...answers].map(([copy, one]) => [copy, one.digest]))
     requireLinks()
-    const inherited = [...answers.values()].find(({ agreed }) => agreed !== undefined)?.agreed
-    if (inherited !== undefined && writes.length === 0 && !this.#agreed.has(key)) this.#agreed.set(key, inherited)
-    const own = digests.get(OWN)
-    if (own === undefined || digests.size < 2) return
+    const checksums = this.#checksums
+    const { agreed } = checksums
+    for (const answer of answers.values()) checksums.inherit(key, answer, writes)
+    const { bytes: ownBytes, digest: own } = answers.get(OWN) ?? {}
+    if (own === undefined || ownBytes === undefined || digests.size < 2) return
     const isEqual = [...digests.values()].every((digest) => digest === own)
-    if (isEqual && (this.#agreed.get(key) ?? own) === own) {
-      if (writes.length === 0 && this.#disputes.size === 0) this.#agreed.set(key, own)
+    const passes = (bytes: Uint8Array): boolean => checksums.matches({ place, bytes, writes })
+    const hasChanged = (): boolean => (agreed.has(key) ? agreed.get(key) !== own : !passes(ownBytes))
+    if (isEqual && !hasChanged()) {
+      if (this.#disputes.size > 0 || agreed.has(key)) return
+      checksums.noteEqual({ place, bytes: ownBytes, writes })
+      if (writes.length === 0) agreed.set(key, own)
       return
     }
     const contents = isEqual ? new Map<string, Buffer>() : await this.#readContents(pass, client, place)
@@ -240,16 +242,20 @@ export class DiskComparison {
     await unlessAborted(pass.signal, this.#parts.qemu.qmp.call('transaction', { actions: [] }))
     requireLinks()
     // A keeper that has caught up since the last comparison may have got a change that nobody had found yet.
-    if (isEqual && this.#agreed.has(key)) this.#dispute(pass, OWN, place)
+    if (isEqual && hasChanged()) this.#dispute(pass, OWN, place)
     for (const bytes of contents.values())
       for (const { lengthBytes, offsetBytes } of writes) {
         const fromBytes = offsetBytes - place.offsetBytes
         bytes.fill(0, Math.max(0, fromBytes), Math.min(bytes.length, fromBytes + lengthBytes))
       }
-    if (contents.has(OWN)) await this.#judge(pass, place, contents, (copy) => digests.get(copy) === this.#agreed.get(key))
+    const sound = [...contents].flatMap(([copy, bytes]) =>
+      (agreed.has(key) ? digests.get(copy) === agreed.get(key) : passes(bytes)) ? [copy] : [],
+    )
+    if (contents.has(OWN)) await this.#judge(pass, place, contents, sound)
   }
 
-  async #judge(pass: Pass, place: Place, contents: ReadonlyMap<string, Buffer>, isAsAgreed: (copy: string) => boolean): Promise<void> {
+  /** @param sound - The copies against which no checksum speaks. */
+  async #judge(pass: Pass, place: Place, contents: ReadonlyMap<string, Buffer>, sound: readonly string[]): Promise<void> {
     const copies = [...contents.keys()]
     const equalTo = (one: string): readonly string[] =>
       copies.filter((other) => contents.get(one)?.equals(contents.get(other) ?? Buffer.of()))
@@ -257,15 +263,15 @@ export class DiskComparison {
     // A copy that was made since the damage, or during a dispute, only repeats this node's side of it.
     const hasVote = (copy: string): boolean => copy === OWN || this.#proven.has(copy) || !equalTo(OWN).includes(copy)
     const isMajority = (copy: string): boolean => this.#disputes.size === 0 && 2 * equalTo(copy).filter(hasVote).length > copies.length
-    const right = copies.find(isAsAgreed) ?? copies.find(isMajority)
+    const right = sound.find((copy) => sound.every((other) => equalTo(copy).includes(other))) ?? copies.find(isMajority)
     for (const copy of copies.filter((one) => !equalTo(right ?? OWN).includes(one))) {
-      if (right !== undefined) await this.#condemn(pass, copy, `${describe(place)} has changed`)
+      if (right !== undefined) await this.#condemn(pass, copy, `${placeInWords(place)} has changed`)
       else this.#dispute(pass, copy, place)
     }
   }
 
   #dispute({ differing }: Pass, copy: string, place: Place): void {
-    if (!differing.has(copy)) this.#disputes.set(copy, describe(place))
+    if (!differing.has(copy)) this.#disputes.set(copy, placeInWords(place))
     differing.add(copy)
   }
 

@@ -351,7 +351,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   /** QEMU copies the writes from the first keeper on. If that fails, all keepers catch up again. */
   #tapped(): Tap {
     if (this.#tap !== undefined && !this.#tap.signal.aborted) return this.#tap
-    this.comparison.forgetDigests()
+    this.comparison.forgetChecksums()
     this.#tap = startTap(this.#parts, {
       former: this.#tap,
       isAfterMove: this.hasArrived && this.#tap === undefined,

@@ -2,7 +2,8 @@ import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
 import { protocolError } from '../../replication/messages.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { DiskWrite } from '../primary/changes.js'
-import { type CheckAnswer, type CheckQuestion, FileWatch, keyOf, keysOf } from '../primary/disk-check.js'
+import { type CheckAnswer, type CheckQuestion, FileWatch, keyOf, piecesOf, placeInWords } from '../primary/disk-check.js'
+import { DiskChecksums } from '../primary/disk-checksums.js'
 import type { OpenCopy } from './open-copy.js'
 
 interface KeptParts {
@@ -15,15 +16,20 @@ interface KeptParts {
   readonly markDamaged: (fault: string) => Promise<void>
 }
 
-/** The keeper's side of the checks of a machine's copy. It has no checksums, so only the owner can have its bytes compared. */
+/** How many chunks are read back before a guest runs on the copy. More would slow a move down, and delay a failover. */
+const READ_BACK_CHUNKS = 32
+
+/** The keeper's side of the checks of a machine's copy. Its checksums cover only a part, so the owner has all its bytes compared. */
 export class KeptCheck {
   /** The token of the last catch-up. Only the owner knows it, so nobody else can read the copy or have it replaced. */
   token: string | undefined
   /** When the owner has last found this copy equal to its own. */
   verifiedMs: number | undefined
-  /** The digests on which all copies agreed when the machine moved away from this node, of the chunks that were not written since. */
-  agreed: Map<number, string> | undefined
   readonly #parts: KeptParts
+  /** Those of the guest's writes, and those that this node had when the machine moved away from it. */
+  #checksums = new DiskChecksums()
+  /** What the guest has written since each chunk was read, for the chunks that it wrote last. The newest is at the end. */
+  readonly #unread = new Map<number, DiskWrite>()
 
   constructor(parts: KeptParts) {
     this.#parts = parts
@@ -33,11 +39,47 @@ export class KeptCheck {
   begin(token: string, since?: string): void {
     this.token = token
     this.verifiedMs = undefined
-    if (since === undefined) this.agreed = undefined
+    if (since === undefined) this.reset()
   }
 
-  noteWrite(write: DiskWrite): void {
-    if (this.agreed !== undefined) for (const key of keysOf(write)) this.agreed.delete(key)
+  /** Call this when the disks change in another way than by `noteWrite`. */
+  reset(checksums: DiskChecksums = new DiskChecksums()): void {
+    this.#checksums = checksums
+    this.#unread.clear()
+  }
+
+  /** @param isOfGuest - False during a catch-up, whose bytes the owner has read from its own disks. */
+  noteWrite(write: DiskWrite, isOfGuest: boolean): void {
+    this.#checksums.noteWrite(write, isOfGuest)
+    for (const piece of isOfGuest && write.bytes ? piecesOf(write) : []) {
+      const key = keyOf(piece.disk, piece.offsetBytes)
+      const former = this.#unread.get(key) ?? piece
+      const offsetBytes = Math.min(former.offsetBytes, piece.offsetBytes)
+      const endBytes = Math.max(former.offsetBytes + former.lengthBytes, piece.offsetBytes + piece.lengthBytes)
+      this.#unread.delete(key)
+      this.#unread.set(key, { disk: piece.disk, offsetBytes, lengthBytes: endBytes - offsetBytes })
+      if (this.#unread.size > READ_BACK_CHUNKS) this.#unread.delete(this.#unread.keys().next().value ?? key)
+    }
+  }
+
+  /** Marks the copy as damaged if it no longer has the guest's last writes. It needs no owner, and never rejects. */
+  async readBack(): Promise<void> {
+    const { inTurn, markDamaged, open } = this.#parts
+    // No write comes between the read and its judgement. A copy that is not served now is left to the comparisons.
+    const faultIn = async (key: number): Promise<string | undefined> => {
+      const place = this.#unread.get(key)
+      if (place === undefined) return undefined
+      this.#unread.delete(key)
+      const { bytes, fault } =
+        (await open()
+          ?.read({ ...place, step: 'bytes' })
+          .catch(() => undefined)) ?? {}
+      return bytes && !this.#checksums.matches({ place, bytes, writes: [] }) ? `${placeInWords(place)} has changed` : fault
+    }
+    for (const key of [...this.#unread.keys()].toReversed()) {
+      const fault = await inTurn(() => faultIn(key))
+      if (fault !== undefined) return markDamaged(fault).catch(() => undefined)
+    }
   }
 
   async verify({ depth, isOrdered }: CopyCheck): Promise<CopyVerdict> {
@@ -77,11 +119,13 @@ export class KeptCheck {
     })
     if (copy === undefined) throw protocolError('no owner writes to this copy')
     // Reads take no turn, so that no write waits for them.
-    if (question.step !== 'begin') {
-      const read = await copy.read(question)
-      const agreed = question.step === 'digest' ? this.agreed?.get(keyOf(question.disk, question.offsetBytes)) : undefined
-      return agreed === undefined ? read : { ...read, agreed }
+    if (question.step === 'digest') {
+      const key = keyOf(question.disk, question.offsetBytes)
+      this.#unread.delete(key)
+      const { bytes: _bytes, ...read } = await copy.read(question)
+      return { ...read, ...this.#checksums.of(key) }
     }
+    if (question.step !== 'begin') return copy.read(question)
     const fault = (await copy.watch.look())?.fault ?? (await copy.watch.checkTables(question.isOrdered))
     return fault === undefined ? {} : { fault }
   }

@@ -409,7 +409,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     // A journal that is repeated would give the record a position again.
     const damage = this.#damage ?? record.damage
     if (damage !== undefined) throw machineError('ERR_MACHINE_DISKS', `the copy of ${this.#id} on this node is bad: ${damage}`)
-    this.#open = await OpenCopy.open(this.#aside, record, (write) => this.check.noteWrite(write), isKnownSound)
+    this.#open = await OpenCopy.open(this.#aside, record, (write) => this.check.noteWrite(write, this.#isFollowing), isKnownSound)
     return this.#open
   }
 

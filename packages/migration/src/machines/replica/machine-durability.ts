@@ -86,7 +86,7 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     // Known from here on, so that a record on the disk is found even if the next step fails.
     const copy = copyOf(id)
     const { token } = copy.check
-    copy.check.agreed = undefined
+    copy.check.reset()
     // The keepers of a machine that has arrived are chosen by its settings while this is under way.
     if (replica.hasArrived) copy.record ??= { id, settings: replica.settings }
     await replica.begin(epoch, (node, question, signal) =>
@@ -99,7 +99,7 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
       if (primaries.get(id) !== replica) return
       primaries.delete(id)
       // A catch-up that has begun may have written already.
-      if (kind === 'moved' && copy.check.token === token) copy.check.agreed = replica.comparison.digestsAtHandOver
+      if (kind === 'moved' && copy.check.token === token) copy.check.reset(replica.comparison.checksumsAtHandOver)
     })
     await copy.dropAside()
     await copy.read()
@@ -108,6 +108,8 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     list: () => [...copies.values()].flatMap((copy) => describe(copy) ?? []),
     async find(id) {
       const copy = copies.get(id)
+      // A take-over begins with this.
+      await copy?.check.readBack()
       await copy?.read()
       const stored = copy && describe(copy)
       return stored && { ...stored, isRunning: copy.isRunning }
@@ -130,6 +132,8 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     // The copy that this node keeps stays whole beside the machine, until that runs here.
     async target(id) {
       await copies.get(id)?.setAside()
+      // The move does not wait for this, and fails if the copy is found bad before the switchover.
+      void copies.get(id)?.check.readBack()
       return new Arrival(site, copies.get(id))
     },
     async boot(id) {

@@ -133,8 +133,10 @@ export class OpenCopy {
 
   async apply(batch: Uint8Array): Promise<void> {
     for (const change of decodeBatch(batch, this.#sizes)) {
-      if (change.kind === 'write') await this.#write(change)
-      else if (change.kind === 'mark') this.record = { ...this.record, mark: change.mark }
+      if (change.kind === 'write') {
+        this.#onWrite(change)
+        await this.#write(change)
+      } else if (change.kind === 'mark') this.record = { ...this.record, mark: change.mark }
       else this.record = { ...this.record, position: { term: change.term, index: change.index } }
     }
     if (this.#journalBytes >= JOURNAL_BYTES) await this.settle()
@@ -243,7 +245,6 @@ export class OpenCopy {
   }
 
   async #write({ bytes, disk, ...range }: DiskWrite): Promise<void> {
-    this.#onWrite({ disk, ...range })
     // The bytes are only lent.
     if (this.#backlog) return void this.#backlog.push({ disk, ...range, ...(bytes && { bytes: Buffer.from(bytes) }) })
     const client = this.#disks[disk]?.client

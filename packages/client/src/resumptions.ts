@@ -12,15 +12,15 @@ export interface Resumption {
 
 /** Makes the resumption of an operation that needs one. */
 export function resumptionOf(name: string, body: string): Resumption | undefined {
-  if (name === 'logs.read') return JSON.parse(body).follow === true ? ofLog() : undefined
-  if (name === 'state.watch') return ofMap()
+  if (name === 'logs.read') return JSON.parse(body).follow === true ? ofLog(JSON.parse(body).after) : undefined
+  if (name === 'state.watch') return ofMap(JSON.parse(body).withEntries === true)
   if (name === 'state.list') return withoutRepeats(({ key }) => key)
   return name === 'spec.wait' ? withoutRepeats((spec) => `${spec.kind} ${spec.name}`) : undefined
 }
 
 /** A position follows each batch of lines. They are held back until it has come, since the next call begins at the last one. */
-function ofLog(): Resumption {
-  let after = ''
+function ofLog(first: string | undefined): Resumption {
+  let after = first ?? ''
   let held: Json[] = []
   return {
     added() {
@@ -29,15 +29,16 @@ function ofLog(): Resumption {
     },
     take(event) {
       if ('warning' in event) return [event]
-      if ('position' in event) after = event.position
-      else held.push(event)
-      return 'position' in event ? held.splice(0) : []
+      if (first !== undefined || 'line' in event) held.push(event)
+      if ('line' in event) return []
+      after = event.position
+      return held.splice(0)
     },
   }
 }
 
 /** Each call begins with all keys, so that what has changed between two calls can be told. Its author is not known. */
-function ofMap(): Resumption {
+function ofMap(isWanted: boolean): Resumption {
   let known: Map<string, string> | undefined
   return {
     added: () => ({ withEntries: true }),
@@ -48,7 +49,7 @@ function ofMap(): Resumption {
       const before = known
       const now = new Map<string, string>(event.entries.map(([key, value]: Json) => [key, JSON.stringify(value)]))
       known = now
-      if (before === undefined) return [{ event: 'watching' }]
+      if (before === undefined) return [isWanted ? event : { event: 'watching' }]
       return [...new Set([...before.keys(), ...now.keys()])]
         .filter((key) => before.get(key) !== now.get(key))
         .map((key) => ({

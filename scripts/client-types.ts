@@ -1,4 +1,5 @@
 // Writes the types of @dwcp/client from the table of operations. They stand alone, so that the client needs none of the node's packages.
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type JsonSchema, toJsonSchema } from '@valibot/to-json-schema'
 import ts from 'typescript'
@@ -97,6 +98,14 @@ export function clientTypes(operations: readonly OperationDescription[]): { oper
   })
   const codes = new Set(CODES.flatMap((name) => spell(declared(name), true).split(' | ')))
 
+  // The manual's table is the promise of which reasons there are.
+  const table = /^\| code \| `details.reason` \|\n(.*?)\n\n/ms.exec(readFileSync(join(root, 'docs/reference/errors.md'), 'utf8'))?.[1]
+  const quotedIn = (pattern: RegExp): string =>
+    [...new Set(present(table).match(pattern))]
+      .map((word) => `'${word}'`)
+      .sort()
+      .join(' | ')
+
   return {
     operations: `${HEAD}import type * as described from './described.js'
 
@@ -119,6 +128,12 @@ ${KEEP}export const WITH_EVENTS: readonly string[] = [${namesOf(({ events }) => 
     described: `${HEAD}
 ${declarations.join('\n')}
 ${KEEP}export const WORKLOAD_STATUSES: readonly WorkloadStatusName[] = ${JSON.stringify(WORKLOAD_STATUSES)}
+
+/** The codes whose \`details.reason\` is one of a list. */
+${KEEP}export type CodeWithReason = ${quotedIn(/(?<=`)E[A-Z_]+(?=`)/g)}
+
+/** What \`details.reason\` of those codes can be. A node of a later version may have further reasons. */
+${KEEP}export type ErrorReason = 'bad-argument' | ${quotedIn(/(?<=(?:[|,;]| or| and| says) `)[a-z-]+(?=`)/g)}
 
 /** The codes of the errors of nodes. */
 ${KEEP}export type NodeErrorCode = ${[...codes].sort().join(' | ')}

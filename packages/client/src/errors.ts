@@ -1,13 +1,16 @@
 import { asError, codeOf, detailsOf, similarWord } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
-import type { NodeErrorCode } from './described.js'
+import type { CodeWithReason, ErrorReason, NodeErrorCode } from './described.js'
 
 /** The code of each error that a client throws. A node of a later version may have further ones. */
 export type FleetErrorCode =
   NodeErrorCode | 'ERR_CLIENT_CLOSED' | 'ERR_CLIENT_OUTCOME_UNKNOWN' | 'ERR_CLIENT_TIMEOUT' | 'ERR_CLIENT_UNREACHABLE'
 
-/** Whether `value` is an error of a client, and has `code` if that is given. Unlike with `isDwcpError`, a misspelt code does not compile. */
-export function isFleetError<Code extends FleetErrorCode = FleetErrorCode>(value: unknown, code?: Code): value is DwcpError<Code> {
+/** Whether `value` is an error of a client, and has `code` if that is given. Unlike with `isDwcpError`, a misspelt code or reason does not compile. */
+export function isFleetError<Code extends FleetErrorCode = FleetErrorCode>(
+  value: unknown,
+  code?: Code,
+): value is DwcpError<Code> & ([Code] extends [CodeWithReason] ? { readonly details: { readonly reason?: ErrorReason } } : unknown) {
   return isDwcpError(value, code)
 }
 

@@ -47,6 +47,8 @@ async function mistakes(fleet: FleetClient, error: unknown): Promise<unknown> {
     (await fleet.call('spec.list')).specs[0]?.status === 'runing',
     // @ts-expect-error a misspelt code
     isFleetError(error, 'ERR_CORE_NO_ROM'),
+    // @ts-expect-error a misspelt reason
+    isFleetError(error, 'ERR_CORE_ADDRESS') && error.details.reason === 'allready-there',
     // @ts-expect-error a misspelt code in a comparison
     isFleetError(error) && error.code === 'ERR_CORE_NO_ROM',
   ]

@@ -3,6 +3,7 @@ export type { ArgsOf, Call, CallOptions, Cancellable, EventOf, NeededBy, OneOf, 
 export { type ConnectOptions, connect, type HttpFleetClient } from './connect.js'
 export type {
   Address,
+  CodeWithReason,
   ConfigurationState,
   DiskStatus,
   DoorStatus,
@@ -10,6 +11,7 @@ export type {
   DrainReport,
   DryRun,
   DurableStatus,
+  ErrorReason,
   FlagOrder,
   FlagsStatus,
   FleetLinkStatus,

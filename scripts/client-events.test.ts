@@ -38,7 +38,7 @@ beforeAll(async () => {
   const apis = await Promise.all(nodes.map((node) => serveApi(node, { oidc: { issuer, audience: 'dwcp' } })))
   urls.push(...apis.map(({ url }) => url))
   admin = manage(nodeNamed('a'))
-  await admin.call('spec.apply', { specs: ['shop', 'bank', 'farm'].map((name) => ({ kind: 'tenant', name })) })
+  await admin.call('spec.apply', { specs: ['shop', 'bank', 'farm'].map((name) => ({ kind: 'tenant', name }) as const) })
   for (const node of nodes) await vi.waitUntil(() => node.fleet.nodes().filter(({ free }) => free).length === 3, WAIT)
   return async () => {
     provider.kill()

@@ -74,7 +74,7 @@ export class JobRunner {
     const workload = 'workload' in args && typeof args.workload === 'string' ? args.workload : undefined
     const id = jobId(workload, key === undefined ? digestOf(randomUUID()) : digestOfKey({ user }, key))
     const caller = withoutUndefined({ key, role, tenant: role && tenant, user, workload })
-    return { id, kind, operation, args: JSON.parse(JSON.stringify(named)), digest: digestOf(operation, args), ...caller }
+    return { id, kind, operation, args: JSON.parse(JSON.stringify(named)), digest: digestOf(operation, args, caller.tenant), ...caller }
   }
 
   /**
@@ -130,7 +130,7 @@ export class JobRunner {
   /** Carries out a job that another node has passed on, and gives its record at its end. */
   async answer(ticket: JobTicket, work: Work, context: Context): Promise<readonly JobRecord[]> {
     const { closing, jobs } = this.#parts.context
-    const outcome = this.#carrier(ticket, { ...context, role: ticket.role, user: ticket.user }).here(work)
+    const outcome = this.#carrier(ticket, { ...context, role: ticket.role, tenant: ticket.tenant ?? context.tenant, user: ticket.user }).here(work)
     const error = await outcome.then(() => undefined).catch((thrown: unknown) => thrown)
     const record = jobs.get(ticket.id)
     if (record === undefined || record.digest !== ticket.digest) throw error
@@ -143,7 +143,7 @@ export class JobRunner {
     const { closing, jobs } = this.#parts.context
     const { signal } = context
     if (jobs.get(id)?.digest !== digest)
-      throw new DwcpError('ERR_CORE_OPERATION', `the key "${key}" belongs to the job ${id}, which is another order. Nothing was done`, {
+      throw new DwcpError('ERR_CORE_OPERATION', `the key "${key}" belongs to a job with another order. Nothing was done`, {
         details: { reason: 'other-order' },
       })
     const running = this.#running.get(digestIn(id))

@@ -18,7 +18,7 @@ const REJOIN_MS = 3000
 const Records = v.array(JobRecordSchema)
 
 /** The end of a job of which nothing is proven. */
-export function interruption({ node, operation }: JobRecord): JobOutcome {
+function interruption({ node, operation }: JobRecord): JobOutcome {
   const message = `${node} has died or stopped answering during "${operation}", which may have been carried out in part or in full`
   return { state: 'interrupted', error: { code: 'ERR_CORE_INTERRUPTED', message, details: { node } } }
 }

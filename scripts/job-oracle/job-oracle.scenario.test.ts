@@ -102,6 +102,7 @@ test.runIf(existsSync(NGINX) || process.env['CI'] === 'true')(
     const chance = openChance()
     await using stage = new Stage()
     await stage.open({ hasGroup: true, holdMs: 30 })
+    await stage.start('proxy')
     const outcomes = new Outcomes()
     const outages: Outage[] = []
     const faults: Fault[] = []
@@ -184,7 +185,8 @@ test('without a group, other nodes tell the true end of a move whose source was 
 }, async () => {
   await using stage = new Stage()
   await stage.open({ hasGroup: false, holdMs: 1000 })
-  const [east, north] = [stage.client('east'), stage.client('north')]
+  const east = stage.client('east')
+  const north = stage.client('north')
   for (const [name, event, state] of [
     ['early', 'start', 'failed'],
     ['late', 'arrival', 'succeeded'],
@@ -212,5 +214,24 @@ test('without a group, other nodes tell the true end of a move whose source was 
   expect([await listed.ended, listed.printed]).toEqual([
     0,
     expect.stringMatching(/late .* from east to west\n.* early .*has not moved early\n$/),
+  ])
+})
+
+test('a drain whose node dies is interrupted, and its failover and its loss are recorded', { timeout: 300_000 }, async () => {
+  await using stage = new Stage()
+  await stage.open({ hasGroup: true, holdMs: 1000 })
+  const north = stage.client('north')
+  for (const name of ['db', 'cache'] as const) {
+    const program = await north.programs.create({ name, program: 'kv', durable: PROGRAMS[name], on: HOST })
+    await program.waitFor('running')
+  }
+  strikeAt(stage, { fault: 'source', event: 'start', delayMs: 0 })
+  await expect(north.nodes.get(HOST).drain()).rejects.toMatchObject({ code: 'ERR_CORE_INTERRUPTED', retryable: false })
+  await north.call('group.bury', { node: HOST, force: true })
+  const byKind = async () => (await stage.client('west').jobs.list()).toSorted((one, other) => one.kind.localeCompare(other.kind))
+  await expect.poll(byKind, WAIT).toMatchObject([
+    { kind: 'drain', node: HOST, state: 'interrupted' },
+    { kind: 'failover', workload: 'db', args: { from: HOST } },
+    { kind: 'loss', workload: 'cache', state: 'failed' },
   ])
 })

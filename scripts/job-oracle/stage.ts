@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { vi } from 'vitest'
 import type { FleetClient } from '../../packages/client/src/index.ts'
 import { manage } from '../../packages/dwcp/src/manage.ts'
@@ -54,7 +54,6 @@ export class Stage extends EventEmitter<{ step: [Step] }> implements AsyncDispos
     if (!hasGroup) return
     const { token } = await this.client('east').call('token.create', { name: 'orchestrator', role: 'admin' })
     Object.assign(this.#env, { DWCP_TOKEN: token, DWCP_URLS: `http://${this.#address('proxy')}/dwcp` })
-    await this.start('proxy')
   }
 
   client(node: string): FleetClient {
@@ -80,7 +79,9 @@ export class Stage extends EventEmitter<{ step: [Step] }> implements AsyncDispos
     const words = ['node', '--node-id', name, '--dir', join(this.#home, name), '--listen', this.#address(name), '--mode', 'datacenter']
     const main = ['--import', join(import.meta.dirname, 'witness.mjs'), join(root, 'packages/cli/dist/main.js')]
     const { child } = this.#spawn(name, process.execPath, [...main, ...words, '--plaintext', ...peers, ...group])
-    createInterface({ input: child.stdio[3] as Readable }).on('line', (line) => {
+    const input = child.stdio[3]
+    if (!(input instanceof Readable)) throw new Error('the node has no pipe for its steps')
+    createInterface({ input }).on('line', (line) => {
       this.steps.push(JSON.parse(line))
       this.emit('step', JSON.parse(line))
     })

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import * as core from '@dwcp/core'
+import { manage } from '@dwcp/core/manage'
 import { kv } from '@dwcp/core/samples'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Build, testMovesBetweenBuilds, twoBuilds } from './two-builds.ts'
@@ -122,6 +123,23 @@ describe.skipIf(RELEASED === '')('with nodes of the last release', () => {
       await write('today', id)
     }
     expect(JSON.parse(await on('today', 'd', 'cluster', 'status', '--json'))).toMatchObject({ protocol: 'pbft', epoch: 2, evidence: [] })
+  })
+
+  test('a move from and to a node of the release is a job, and the client still orders moves through that node', async () => {
+    const start = async (build: Build, contacts: readonly core.DwcpNode[]): Promise<core.DwcpNode> => {
+      const { startNode } = await load(build)
+      return startNode({ id: build, dataDirectory: directoryOf(build), plaintext: true, join: contacts.map(({ address }) => address) })
+    }
+    await using old = await start('released', [])
+    await using today = await start('today', [old])
+    await vi.waitUntil(() => today.fleet.supports('released', 'followed-calls') && old.fleet.supports('today', 'followed-calls'), PATIENCE)
+    const store = await manage(today).programs.create({ name: 'store', program: 'kv', on: 'today' })
+    for (const to of ['released', 'today'])
+      for (const _ of ['first', 'repeated']) expect(await store.migrate(to, { key: to, exceedDowntime: true })).toMatchObject({ to })
+    expect(await manage(today).jobs.list()).toMatchObject(['today', 'released'].map((key) => ({ key, node: 'today', state: 'succeeded' })))
+    const throughOld = manage(old).workloads.get('store')
+    await expect(throughOld.migrate('released', { key: 'own' })).rejects.toMatchObject({ code: 'ERR_CORE_OPERATION' })
+    expect(await throughOld.migrate('released', { exceedDowntime: true })).toMatchObject({ to: 'released' })
   })
 
   test('nodes of both builds edit one document', async () => {

@@ -18,6 +18,7 @@ export type {
   FleetMember,
   FleetWorkload,
   ImageStatus,
+  Job,
   JobKind,
   JobState,
   LibvirtProgress,
@@ -43,7 +44,7 @@ export type { FleetClient } from './fleet-client.js'
 export type { FleetProblem, FleetState } from './fleet-state.js'
 export type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
 export type { Created, FleetNode, Machine, MachineOptions, OptionsOf, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
-export type { FleetJob, FleetJobs, JobHandle } from './jobs.js'
+export type { FleetJob, FleetJobs, JobHandle, JobOperation } from './jobs.js'
 export type { FleetLock, LockOptions } from './lock.js'
 export type { Operations, PreviewedOperation } from './operations.js'
 export type { ImageSource, UploadOptions } from './upload.js'

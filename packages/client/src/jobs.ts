@@ -3,7 +3,8 @@ import type { Job } from './described.js'
 import { order } from './handles.js'
 import type { JOBS } from './operations.js'
 
-type JobOperation = (typeof JOBS)[number]
+/** The operations that are jobs. */
+export type JobOperation = (typeof JOBS)[number]
 type OrderedBy<Name extends JobOperation> = {
   readonly operation: Name
   readonly result?: ResultOf<Name>

@@ -53,3 +53,18 @@ test('a backup keeps the records that the log drops, and names those that are in
   const { records } = (await node.operations.call('backup.records', { at: first.time, subject: 'cart' })) as { records: AuditRecord[] }
   expect(records).toMatchObject([{ serial: 1, who: 'ann' }])
 })
+
+test('a backup is a job, whose key takes it once, and whose place no caller from afar learns', LONG, async () => {
+  const members = new Members('a')
+  const { node } = await members.start('a')
+  const order = { to: join(members.home, 'backups'), key: 'nightly' }
+  const report = await node.operations.call('backup.run', order)
+  expect(await node.operations.call('backup.run', order)).toEqual(report)
+  expect(await node.operations.call('jobs.list')).toMatchObject({ jobs: [{ kind: 'backup', state: 'succeeded', result: report }] })
+  await expect(node.operations.call('backup.restore', { from: join(members.home, 'none'), isConfirmed: true })).rejects.toThrow(
+    members.home,
+  )
+  const fromAfar = await node.operations.call('jobs.list', {}, { role: 'admin' })
+  expect(fromAfar).toMatchObject({ jobs: [{ kind: 'restore', state: 'failed' }, { kind: 'backup' }] })
+  expect(JSON.stringify(fromAfar)).not.toContain(members.home)
+})

@@ -9,6 +9,7 @@ import { type DwcpNode, defineOperation, type Job, type OperationChange, startNo
 import { manage } from '@dwcp/core/manage'
 import * as v from 'valibot'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { createApiClient } from '../src/client.ts'
 import { addTokenOperations, type Gateway, serveApi } from '../src/index.ts'
 import { WAIT } from './harness.ts'
 
@@ -74,6 +75,26 @@ test('a move whose responses are cut, each at another node, is carried out once 
   expect(gate.begun).toBe(1)
   for (const node of nodes) expect(await jobsOf(node, 'cut')).toMatchObject([{ state: 'succeeded', node: 'b', user: 'token:admin' }])
   await expect.poll(() => changes.map(({ operation, error }) => [operation, error]), WAIT).toEqual([['fleet-migrate', undefined]])
+})
+
+test('a move outlives the token that has ordered it, also for the plain client, whose signal still cancels', async () => {
+  const gate = await gated('late')
+  let made = 0
+  const brief = async (): Promise<string> => {
+    if (++made === 2) gate.resolve()
+    return (await manage(a).call('token.create', { name: 'brief', role: 'admin' })).token
+  }
+  const order = { workload: 'late', to: 'gate:c' }
+  const cancel = new AbortController()
+  const cancelled = createApiClient(apis[0]?.url ?? '', { token }).call('fleet-migrate', order, { signal: cancel.signal })
+  await expect.poll(() => gate.begun, WAIT).toBe(1)
+  cancel.abort(new Error('enough'))
+  await expect(cancelled).rejects.toThrow('enough')
+  const moved = createApiClient(apis[0]?.url ?? '', { token: brief }).call('fleet-migrate', order)
+  await expect.poll(() => gate.begun, WAIT).toBe(2)
+  await manage(a).call('token.revoke', { name: 'brief' })
+  expect(await moved).toMatchObject({ to: 'c' })
+  expect((await jobsOf(c, 'late')).map(({ state }) => state)).toEqual(['succeeded', 'cancelled'])
 })
 
 test('one key is one job at all nodes, at the same time and afterwards, and no other order may have it', async () => {

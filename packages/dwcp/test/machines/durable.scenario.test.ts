@@ -4,8 +4,8 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { IS_WHOLE } from '@dwcp/sim'
-import { describe, expect, test } from 'vitest'
-import type { DurableOptions } from '../../src/index.ts'
+import { describe, expect, test, vi } from 'vitest'
+import type { DurableOptions, NodeWorkload } from '../../src/index.ts'
 import { answer, durableOn, expectSameDisks, keeps, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
@@ -116,6 +116,27 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     await expectSameDisks(a, `${last.directory}.kept`)
     await expect(a.node.upgrade('vm', new Uint8Array(8))).rejects.toMatchObject({ code: 'ERR_CORE_UNSUPPORTED' })
     await expect(a.node.operations.call('grow-disk', { workload: 'vm', sizeBytes: 128 << 20 })).rejects.toThrow(/is durable: stop it/)
+  })
+
+  test('is named by a drain if it has come back by a failover, and so was booted anew', async () => {
+    const { named, sites } = await openTrio()
+    const [a] = sites
+    await start(a)
+    const keeper = named((await whole(a))[0])
+    // The drain stays open while this program does not say how large it is.
+    await a.node.operations.call('run', { program: 'kv', id: 'slow' })
+    const slow = a.node.workload('slow') as NodeWorkload
+    const stats = await slow.stats()
+    const isBack = Promise.withResolvers<typeof stats>()
+    vi.spyOn(slow, 'stats').mockReturnValue(isBack.promise)
+    const moved = Promise.withResolvers<void>()
+    const drained = a.node.drain({ onProgress: (progress) => void (progress.moved.length > 0 && moved.resolve()) })
+    await moved.promise
+    await whole(keeper)
+    await killHost(keeper)
+    await expect.poll(() => durableOn(a)?.condition, SOON).toMatch(/running|short of copies/)
+    isBack.resolve(stats)
+    expect(await drained).toMatchObject({ rebooted: ['vm'], stayed: [] })
   })
 
   test('moves to each member and is drained, and is booted again when its QEMU is killed', async () => {

@@ -1,4 +1,5 @@
 // The handles of machines and snapshots, on a machine that only halts.
+import type { Machine } from '@dwcp/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { manage } from '../../src/manage.ts'
 import { host, openSite } from './tiny-machines.ts'
@@ -69,4 +70,28 @@ test('a client hears what a start has ignored or cannot do, and never that a pau
   expect(await reasonOf(fleet.machines.get('none').deleteDisks())).toBe('missing')
   for (const at of [fleet, manage(b.node)])
     await expect(at.machines.create({ name: 'none', on: 'b' })).rejects.toMatchObject({ code: 'ERR_MACHINE_DEFINITION', retryable: false })
+})
+
+test('a snapshot, a clone and a restore are jobs on the node of their machine, whichever node gets their keys', {
+  timeout: 120_000,
+  skip: host.problem !== undefined,
+}, async () => {
+  const a = await openSite('a')
+  const b = await openSite('b', { node: { join: [a.node.address] } })
+  await expect.poll(() => a.node.fleet.supports('b', 'jobs') && b.node.fleet.supports('a', 'jobs'), { timeout: 30_000 }).toBe(true)
+  const fleets = [manage(a.node), manage(b.node)] as const
+  await fleets[0].machines.create({ name: 'shop/vm', diskImage: new Uint8Array(1 << 20), memory: '16MiB' })
+  const atBoth = <T>(order: (vm: Machine) => Promise<T>) => Promise.all(fleets.map((fleet) => order(fleet.machines.get('shop/vm'))))
+  const [taken, again] = await atBoth((vm) => vm.snapshots.take(undefined, { key: 'take' }))
+  expect(again?.time).toBe(taken?.time)
+  await atBoth((vm) => vm.snapshots.get(taken?.name ?? '').restore({ key: 'restore' }))
+  await atBoth((vm) => vm.snapshots.get(taken?.name ?? '').clone('copy', { key: 'clone' }))
+  const jobs = ['clone', 'restore', 'snapshot'].map((kind) => ({ kind, node: 'a', state: 'succeeded' }))
+  expect(await fleets[1].jobs.list()).toMatchObject(jobs)
+
+  const takeAsTenant = (name: string) =>
+    b.node.operations.call('snapshot.take', { workload: 'shop/vm', name }, { role: 'deployer', tenant: 'shop' })
+  for (let count = 2; count <= 8; count++) await takeAsTenant(`number${count}`)
+  await expect(takeAsTenant('ninth')).rejects.toMatchObject({ details: { reason: 'too-many' } })
+  for (const name of ['shop/vm', 'copy']) await fleets[0].machines.get(name).end()
 })

@@ -130,7 +130,12 @@ export class JobRunner {
   /** Carries out a job that another node has passed on, and gives its record at its end. */
   async answer(ticket: JobTicket, work: Work, context: Context): Promise<readonly JobRecord[]> {
     const { closing, jobs } = this.#parts.context
-    const outcome = this.#carrier(ticket, { ...context, role: ticket.role, tenant: ticket.tenant ?? context.tenant, user: ticket.user }).here(work)
+    const outcome = this.#carrier(ticket, {
+      ...context,
+      role: ticket.role,
+      tenant: ticket.tenant ?? context.tenant,
+      user: ticket.user,
+    }).here(work)
     const error = await outcome.then(() => undefined).catch((thrown: unknown) => thrown)
     const record = jobs.get(ticket.id)
     if (record === undefined || record.digest !== ticket.digest) throw error

@@ -136,7 +136,7 @@ test.for([true, false])('a machine whose host was given up is listed once, as lo
   await eventually(async () => {
     const { down, off, problems, workloads } = (await a.node.operations.call('fleet', {})) as Health &
       Record<'off' | 'workloads', unknown[]>
-    expect([...down, ...off, ...workloads]).toEqual([{ id: 'db', node: 'b', status: 'lost', isDurable: durable }])
+    expect([...down, ...off, ...workloads]).toEqual([{ id: 'db', uid: expect.any(String), node: 'b', status: 'lost', isDurable: durable }])
     expect(problems.filter(({ workload }) => workload === 'db')).toMatchObject([{ message: expect.stringContaining('--in-place --from') }])
   })
 })

@@ -55,7 +55,7 @@ test('a program whose copies were all given up waits until it is restored, ended
   await b.node.ownership.grants()
   for (const member of [a, b]) {
     const { down, problems } = (await call(member, 'fleet', {})) as Health
-    expect(down).toContainEqual({ id: 'ended', node: 'c', status: 'lost', isDurable: true })
+    expect(down).toContainEqual({ id: 'ended', uid: expect.any(String), node: 'c', status: 'lost', isDurable: true })
     expect(problems.filter(({ workload }) => workload === 'ended')).toMatchObject([{ kind: 'workload' }])
     expect(await member.control.explain('ended')).toMatchObject({ status: 'lost' })
     await expect(member.control.handOvers.papers('ended', new AbortController().signal)).rejects.toThrow(/^ended is lost: .*--in-place/)

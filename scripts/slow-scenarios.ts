@@ -100,6 +100,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/sim/test/fleet/rest.scenario.test.ts',
   'packages/sim/test/fleet/specs.scenario.test.ts',
   'packages/sim/test/fleet/usable-copies.scenario.test.ts',
+  'scripts/nginx.scenario.test.ts',
   'scripts/orchestrator.scenario.test.ts',
   'scripts/spec-names.scenario.test.ts',
 ]

@@ -106,6 +106,13 @@ const PACKAGES = [
     without: 'the test of metrics, alerts and the dashboard with Prometheus',
     service: 'prometheus',
   },
+  {
+    name: 'nginx',
+    for: ['test'],
+    present: () => existsSync('/usr/sbin/nginx'),
+    without: 'the test of the client behind a proxy',
+    service: 'nginx',
+  },
   { name: 'skopeo', for: ['test'], present: () => onPath('skopeo'), without: 'images from a registry' },
   {
     name: 'docker-registry',

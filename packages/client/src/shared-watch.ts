@@ -137,6 +137,8 @@ class SharedWatch {
   async #listen(number: number, signal: AbortSignal): Promise<unknown> {
     const tenants = new Set<string | undefined>()
     const hear = async (changes: EventOf<'fleet.changes'>, isStart = changes.isWhole): Promise<void> => {
+      // The transport may have resumed the call, which then gives each tenant's whole state again.
+      if (isStart && tenants.has(changes.tenant)) tenants.clear()
       if (isStart) this.#mirror.resume(performance.now())
       this.#mirror.hear(changes, performance.now())
       if (isStart && tenants.add(changes.tenant).size >= (await this.#countTenants(changes.tenant, signal))) {

@@ -1,4 +1,4 @@
-// What proxies do to the client, each alone and at a chosen moment. packages/cli/test/nginx.scenario.test.ts has the real one.
+// What proxies do to the client, each alone and at a chosen moment. scripts/nginx.scenario.test.ts has the real one.
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -13,7 +13,7 @@ interface BookParts {
 }
 
 /** How long an ended job is kept, and how many of them a node stores. */
-export const JOBS_KEPT = { forMs: 24 * 3_600_000, count: 1000, bytes: 2 << 20 } as const
+export const JOBS_KEPT: Readonly<Record<'forMs' | 'count' | 'bytes', number>> = { forMs: 24 * 3_600_000, count: 1000, bytes: 2 << 20 }
 /** A job waits this long for its record to be stored. It then goes on, since a node whose disk has failed must still be emptied. */
 const STORE_MS = 1000
 /** The source of a move has usually recorded its success this long after the arrival, and the witness then stores nothing. */

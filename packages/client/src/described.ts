@@ -400,7 +400,7 @@ export type CodeWithReason = 'EADDRINUSE' | 'ERR_CORE_ADDRESS' | 'ERR_CORE_OPERA
 
 /** What `details.reason` of those codes can be. A node of a later version may have further reasons. */
 // biome-ignore format: it is generated
-export type ErrorReason = 'bad-argument' | 'already-there' | 'ambiguous' | 'damaged' | 'declared' | 'elsewhere' | 'ended' | 'lost' | 'missing' | 'moved' | 'name-taken' | 'not-allowed' | 'not-started' | 'off' | 'other-epoch' | 'other-machine' | 'other-node' | 'other-uid' | 'port-in-use' | 'too-many' | 'unknown-node' | 'unreachable'
+export type ErrorReason = 'bad-argument' | 'already-there' | 'ambiguous' | 'damaged' | 'declared' | 'elsewhere' | 'ended' | 'lost' | 'missing' | 'moved' | 'name-taken' | 'not-allowed' | 'not-started' | 'off' | 'other-epoch' | 'other-machine' | 'other-node' | 'other-order' | 'other-uid' | 'port-in-use' | 'shutting-down' | 'too-many' | 'unknown-node' | 'unreachable'
 
 /** The codes of the errors of nodes. */
 // biome-ignore format: it is generated

@@ -20,8 +20,11 @@ const TOKEN_REFUSALS = 4
 const CANCEL_MS = { tries: 30_000, waits: 1000 } as const
 const ABOUT_JOBS: readonly string[] = ['jobs.wait', 'jobs.cancel']
 
-/** Gives each job a key, repeats its call until the job has ended, and cancels the job when the call's signal aborts. Any call then rejects. */
-export function resumingJobs(transport: Transport): Transport {
+/**
+ * Gives each job a key, and repeats its call until the job has ended. When the call's signal aborts, any call rejects, and the job is
+ * cancelled unless `keepsJob`.
+ */
+export function resumingJobs(transport: Transport, keepsJob = false): Transport {
   return async (name, json, options) => {
     const plain = (): Promise<unknown> => unlessAborted(options.signal, transport(name, json, options))
     if (ABOUT_JOBS.includes(name)) return untilAnswered(plain, options.signal, {})
@@ -41,7 +44,8 @@ export function resumingJobs(transport: Transport): Transport {
     try {
       return await unlessAborted(options.signal, answer)
     } catch (error) {
-      if (options.signal.aborted)
+      if (options.signal.aborted && keepsJob) over.abort()
+      else if (options.signal.aborted)
         await atMost(
           CANCEL_MS.waits,
           cancel(transport, chosen, answer).then(() => over.abort()),

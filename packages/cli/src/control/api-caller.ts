@@ -25,7 +25,8 @@ export async function callApi(url: string): Promise<ControlCaller> {
   const call: ControlCaller['call'] = async (name, args = {}, { signal, onEvent } = {}) => {
     using ended = new LinkedAbort(closed.signal, signal)
     try {
-      return await client.call(name, args, { signal: ended.signal, onEvent, onWarning: printWarning })
+      // As with a socket, only the call's own signal cancels a job, and closing does not.
+      return await client.call(name, args, { signal: ended.signal, keepsJob: signal === undefined, onEvent, onWarning: printWarning })
     } catch (error) {
       if (signal?.aborted) throw cliError('ERR_CLI_INTERRUPTED', 'the call was cancelled', error)
       const { code, message } = errorRecord(error)

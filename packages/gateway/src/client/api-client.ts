@@ -38,6 +38,8 @@ export interface ApiClientOptions {
 export interface ApiCallOptions {
   /** Cancels the operation. */
   readonly signal?: AbortSignal | undefined
+  /** Lets a job go on when the signal aborts, which then ends only the call. @defaultValue false */
+  readonly keepsJob?: boolean | undefined
   /** Gets the operation's events. The next one is read when the promise that it returns has settled. */
   readonly onEvent?: ((event: Readonly<Record<string, unknown>>) => unknown) | undefined
   /** Gets a warning for each argument that the node does not know, and has ignored. */
@@ -81,7 +83,7 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
         return callOperation(api, refusal ? name : encodeURIComponent(name), json, { ...listeners, signal }).catch((error: unknown) =>
           Promise.reject((isUnknownRoute(error) && refusal) || error),
         )
-      })
+      }, given.keepsJob)
       const { signal = new AbortController().signal } = given
       const answer =
         operation === 'kv.lock'

@@ -13,6 +13,7 @@ import {
 import type { DwcpNode, OperationCaller, OperationChange } from '@dwcp/core'
 import type { Condition, Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type Clock, DwcpError, type Logger, systemClock } from '@dwcp/interface'
+import { movesInWords } from './audit/moves-in-words.js'
 import { Refusals } from './audit/refusals.js'
 import { reportOperation } from './audit/report.js'
 import { Backups } from './backup/backups.js'
@@ -241,14 +242,17 @@ export class Control extends ControlClient implements AsyncDisposable {
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `the control plane of ${node.id} is closed`))
   }
 
-  #onChange({ args, caller, error, operation }: OperationChange): Promise<void> | undefined {
+  #onChange({ args, caller, error, operation, result }: OperationChange): Promise<void> | undefined {
     if (this.#parts.ownCallers.has(caller)) return undefined
     const named = ['workload', 'id', 'name', 'machine', 'node'].map((name) => args[name]).find((name) => typeof name === 'string')
     // A tenant reads the records whose subject is its own, and must not learn that another one has aimed at its workload.
     const subject = error === undefined || isOwnName(caller.tenant, named ?? '') ? named : undefined
     // The message of an error may repeat a payload.
     const code = error === undefined ? undefined : codeOf(error)
-    return this.#parts.audit.record({ who: whoIs(caller), what: operation, subject, details: args, error: code })
+    // A move that was given up has left its workload on its source.
+    const owner = code !== undefined && operation.endsWith('migrate') ? this.#parts.node.ownership.known(subject ?? '')?.owner : undefined
+    const details = owner === undefined || owner === args['to'] ? args : { ...args, from: owner }
+    return this.#parts.audit.record({ who: whoIs(caller), what: operation, subject, why: movesInWords(result), details, error: code })
   }
 
   #report(error: unknown): void {

@@ -167,7 +167,10 @@ export class Leader {
       return settings !== (contents.memo(subject)?.settings ?? settings)
     })
     if (isEnding || hasNewSettings) steps.push(NEW_VERSION)
-    if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return this.#backlog.drop()
+    const entries = chosen.map((action) =>
+      entryOf(action, action.action === 'move' ? this.#parts.node.ownership.known(action.subject)?.owner : undefined),
+    )
+    if (!(await this.#commit(entries, steps, [store.unchanged()]))) return this.#backlog.drop()
     for (const [index, action] of chosen.entries()) {
       const workload = declared.get(action.subject)
       logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
@@ -233,4 +236,10 @@ export class Leader {
   }
 }
 
-const entryOf = ({ action, node, subject, why }: Action): AuditEntry => ({ who: 'loop', what: action, subject, why, details: { node } })
+const entryOf = ({ action, node, subject, why }: Action, from?: string): AuditEntry => ({
+  who: 'loop',
+  what: action,
+  subject,
+  why,
+  details: { node, from },
+})

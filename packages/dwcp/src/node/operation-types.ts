@@ -135,6 +135,8 @@ export interface OperationChange {
   /** The arguments that may be recorded. They never have a secret or a payload. */
   readonly args: Readonly<Record<string, unknown>>
   readonly caller: OperationCaller
+  /** Present if the call was a job, and has succeeded. */
+  readonly result?: unknown
   /** Present if the call has failed. It may have had an effect all the same. */
   readonly error?: unknown
 }

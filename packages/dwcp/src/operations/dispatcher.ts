@@ -191,7 +191,7 @@ export class Dispatcher implements NodeOperations {
     if (this.#listeners.size === 0 || !isChange(entry, args)) return result
     const audited = namedArguments(entry, args)
     const outcome = await result.then(
-      (value) => refusalIn(audited, entry.refusedIn?.(value)),
+      (value) => ({ ...(entry.job && { result: value }), ...refusalIn(audited, entry.refusedIn?.(value)) }),
       (error: unknown) => ({ error }),
     )
     await Promise.all([...this.#listeners].map((listener) => listener({ operation: name, args: audited, caller, ...outcome })))

@@ -7,6 +7,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/agent.scenario.test.ts',
   'packages/cli/test/board-example.scenario.test.ts',
   'packages/cli/test/board-fleet.scenario.test.ts',
+  'packages/cli/test/dashboard/orders.scenario.test.ts',
   'packages/cli/test/dashboard/workload-pages.scenario.test.ts',
   'packages/cli/test/dev.scenario.test.ts',
   'packages/cli/test/durable.scenario.test.ts',

@@ -1,9 +1,17 @@
 import type { VNode } from 'preact'
+import { textIn } from './job-text.js'
 import { Panel } from './panel.js'
 import type { Polled } from './polling.js'
 import { WorkloadLink } from './route.js'
 import { Time } from './time.js'
 import type { Answer, View } from './view.js'
+
+const VERBS = new Map([
+  ['migrate', 'move'],
+  ['fleet-migrate', 'move'],
+  ['jobs.cancel', 'cancel'],
+])
+const CANCELLED = ['ERR_CLI_INTERRUPTED', 'ERR_CORE_CANCELLED']
 
 /** Shows records of the audit log, the newest first. */
 export function Decisions({ view, polled }: { readonly view: View; readonly polled: Polled<Answer<'audit.list'>> }): VNode {
@@ -12,22 +20,38 @@ export function Decisions({ view, polled }: { readonly view: View; readonly poll
   return (
     <Panel title="Decisions" failure={polled.failure} empty={records ? records.length === 0 && 'Nothing was decided or changed yet.' : ''}>
       <div class="timeline">
-        {records?.toReversed().map(({ serial, time, who, what, subject = '', why, error }) => (
-          <article
-            key={`${serial} ${subject}`}
-            class={error !== undefined || what === 'halt' ? 'gone' : who === 'loop' ? '' : 'datacenter'}
-          >
-            <p class="row">
-              <b>{what}</b> {names.has(subject) ? <WorkloadLink name={subject} /> : <span>{subject}</span>}{' '}
-              <span class="muted">by {who}</span>
-              <span class="muted end">
-                <Time at={time} />
-              </span>
-            </p>
-            {(error ?? why) && <p class={error === undefined ? 'muted' : 'toned'}>{error ?? why}</p>}
-          </article>
-        ))}
+        {records?.toReversed().map((record) => {
+          const { serial, time, who, error } = record
+          const what = VERBS.get(record.what) ?? record.what
+          const subject = record.subject ?? (what.endsWith('drain') ? record.node : '')
+          const hasFailed = error !== undefined && !CANCELLED.includes(error)
+          const text = textOf(record, what)
+          return (
+            <article
+              key={`${serial} ${subject}`}
+              class={hasFailed || what === 'halt' ? 'gone' : who === 'loop' || error ? '' : 'datacenter'}
+            >
+              <p class="row">
+                <b>{what}</b> {names.has(subject) && !what.endsWith('drain') ? <WorkloadLink name={subject} /> : <span>{subject}</span>}{' '}
+                <span class="muted">by {who}</span>
+                <span class="muted end">
+                  <Time at={time} />
+                </span>
+              </p>
+              {text && <p class={hasFailed ? 'toned' : 'muted'}>{text}</p>}
+            </article>
+          )
+        })}
       </div>
     </Panel>
   )
+}
+
+/** The log has only the code of an error, since its message may repeat a payload. */
+function textOf({ details = {}, error, why }: Answer<'audit.list'>['records'][number], what: string): string | undefined {
+  const [from, node, to = node] = ['from', 'node', 'to'].map((field) => textIn(details[field]))
+  const course = what === 'move' && to !== undefined ? `${from === undefined ? '' : ` from ${from}`} to ${to}` : ''
+  if (error === undefined) return course && from !== undefined && node !== undefined ? `It moves${course}: ${why}` : why
+  if (CANCELLED.includes(error)) return `The ${course ? 'move' : 'command'}${course} was cancelled.`
+  return course ? `The move${course} has failed: ${error}` : error
 }

@@ -4,11 +4,13 @@ import { Backups, BackupTotal, StoreTotal } from './backups.js'
 import { api } from './connection.js'
 import { FleetFlags, Peers } from './control-plane.js'
 import { Decisions } from './decisions.js'
+import { drainOrders } from './drain-orders.js'
 import { FleetPicture } from './fleet-picture.js'
+import { Incidents, Jobs } from './jobs.js'
 import { Links } from './links.js'
-import { Migrations } from './migrations.js'
 import { NodeDetails, Reservations } from './node-details.js'
 import { AllNodes, NodeList } from './node-list.js'
+import { OrderButtons } from './order-dialog.js'
 import { usePolled } from './polling.js'
 import { Problems } from './problems.js'
 import { Specs } from './specs.js'
@@ -35,7 +37,11 @@ export function OverviewPage({ view }: { readonly view: View }): VNode {
           {undeclared.length > 0 && <Workloads view={view} rows={undeclared} title={overview.value ? 'Not declared' : 'Workloads'} />}
           {!view.isTenant && <NodeList view={view} />}
         </div>
-        {hasGroup ? <Decisions view={view} polled={records} /> : <Migrations state={view} />}
+        <div class="stack">
+          <Incidents view={view} />
+          <Jobs view={view} />
+          {hasGroup && <Decisions view={view} polled={records} />}
+        </div>
       </div>
     </>
   )
@@ -45,9 +51,15 @@ export function OverviewPage({ view }: { readonly view: View }): VNode {
 export function NodesPage({ view, first }: { readonly view: View; readonly first: string }): VNode {
   const { fleet } = view
   const [chosen, choose] = useState(first || fleet.self)
-  const node = fleet.nodes.find(({ id }) => id === chosen) ?? fleet.nodes[0]
-  const details = node && <NodeDetails node={node} fleet={fleet} />
-  const links = <Links links={fleet.links} node={node?.id ?? fleet.self} histories={view.linkHistories} />
+  const node = fleet.nodes.find(({ id }) => id === chosen)
+  const details = node ? (
+    <NodeDetails node={node} view={view}>
+      <OrderButtons view={view} orders={drainOrders(view, node)} />
+    </NodeDetails>
+  ) : (
+    <p class="empty">No node is named {chosen}.</p>
+  )
+  const links = node && <Links links={fleet.links} node={node.id} histories={view.linkHistories} />
   return (
     <>
       <dl class="totals">
@@ -55,7 +67,7 @@ export function NodesPage({ view, first }: { readonly view: View; readonly first
       </dl>
       {fleet.nodes.length > MAX_DRAWN_NODES ? (
         <div class="columns even">
-          <AllNodes fleet={fleet} selected={node?.id} onSelect={choose} />
+          <AllNodes view={view} selected={node?.id} onSelect={choose} />
           <div class="beside">
             <section aria-label="Selected node">{details}</section>
             {links}
@@ -64,13 +76,13 @@ export function NodesPage({ view, first }: { readonly view: View; readonly first
       ) : (
         <div class="columns even">
           <section aria-label="Nodes">
-            <FleetPicture fleet={fleet} selected={node?.id} onSelect={choose} />
+            <FleetPicture view={view} selected={node?.id} onSelect={choose} />
             {details}
           </section>
           {links}
         </div>
       )}
-      <Migrations state={view} />
+      {node && <Jobs key={node.id} view={view} node={node.id} />}
     </>
   )
 }

@@ -1,10 +1,10 @@
 import type { FleetMember } from '@dwcp/core'
 import type { VNode } from 'preact'
-import type { FleetView } from '../src/control/fleet-view.js'
 import { conditionOf, reserved } from './node-details.js'
+import type { View } from './view.js'
 
 interface PictureProps {
-  readonly fleet: FleetView
+  readonly view: View
   readonly selected: string | undefined
   readonly onSelect: (node: string) => void
 }
@@ -20,7 +20,7 @@ const MAX_ROOMY_NODES = 12
 const ARROWS: Readonly<Record<string, number>> = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }
 const collator = new Intl.Collator('en', { numeric: true })
 
-export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode {
+export function FleetPicture({ view: { fleet, rows }, selected, onSelect }: PictureProps): VNode {
   const nodes = fleet.nodes.toSorted(
     (a, b) => collator.compare(a.labels['region'] ?? '', b.labels['region'] ?? '') || collator.compare(a.id, b.id),
   )
@@ -88,7 +88,7 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
           )}
           {nodes.map((node, index) => {
             const place = placeAt(index)
-            const count = fleet.workloads.filter((workload) => workload.node === node.id).length
+            const count = rows.filter((row) => row.node === node.id).length
             const used = (100 * reserved(node, 'memoryBytes')) / (node.capacity?.memoryBytes || 1)
             return (
               <g
@@ -97,7 +97,7 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
                 transform={`translate(${place.x} ${place.y})`}
                 role="option"
                 aria-selected={node.id === selected}
-                tabindex={node.id === selected ? 0 : -1}
+                tabindex={node.id === (selected ?? fleet.self) ? 0 : -1}
                 onFocus={() => onSelect(node.id)}
                 onKeyDown={onKeyDown}
               >

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { api } from './connection.js'
+import { Panel } from './panel.js'
 import { usePolled } from './polling.js'
 import { Time } from './time.js'
 
@@ -35,19 +36,23 @@ export function Logs({ name, isLive }: LogsProps): VNode {
 }
 
 /** Shows what a machine has written to its serial console. */
-export function Console({ name, isLive }: LogsProps): VNode {
+export function Console({ name, isLive, isOff }: LogsProps & { readonly isOff: boolean }): VNode {
   const [decoder] = useState(() => new TextDecoder())
   const { value, failure } = usePolled<{ readonly text: string; readonly next: number }>(async (options, last) => {
     const { data, next } = await api.call('console.read', { workload: name, waitMs: 0, ...(last && { from: last.next }) }, options)
     const bytes = Uint8Array.from(atob(data), (character) => character.charCodeAt(0))
     return { text: ((last?.text ?? '') + decoder.decode(bytes, { stream: true })).slice(-MAX_CONSOLE_CHARACTERS), next }
-  }, isLive)
+  }, isLive && !isOff)
+  const text = value?.text.replace(TERMINAL_CODES, '')
+  if (isOff) return <Panel title="Console" empty="The machine is off." children={null} />
   return (
     <section aria-label="Console">
       <div class="heading">
         <h2>Console</h2>
       </div>
-      <Tail failure={failure}>{value?.text.replace(TERMINAL_CODES, '')}</Tail>
+      <Tail failure={failure}>
+        {text?.trim() === '' ? <div class="empty">The guest has written nothing to its serial console.</div> : text}
+      </Tail>
     </section>
   )
 }

@@ -3,11 +3,13 @@ import './page.css'
 import './parts.css'
 import './picture.css'
 import { type ComponentChildren, render, type VNode } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { DashboardState } from '../src/dashboard/dashboard-state.js'
 import { formatCount } from '../src/units.js'
 import { useDashboard } from './connection.js'
 import { ClusterPage, NodesPage, OverviewPage } from './fleet-pages.js'
+import { JobsPage } from './jobs.js'
+import { type Order, OrderDialog } from './order-dialog.js'
 import { hrefOf, type Route, useRoute } from './route.js'
 import { IsDark, useTheme } from './theme.js'
 import { useView, type View } from './view.js'
@@ -18,6 +20,7 @@ import { Workloads } from './workloads.js'
 const TABS = [
   ['Overview', ''],
   ['Workloads', 'workloads', 'specs', 'on'],
+  ['Jobs', 'jobs'],
   ['Nodes', 'nodes'],
   ['Cluster', 'cluster'],
 ] as const
@@ -26,11 +29,8 @@ function Page(): VNode {
   const { state, connection } = useDashboard()
   const route = useRoute()
   const [isDark, toggleTheme] = useTheme()
-  const nodeTrouble = state?.isNodeLost
-    ? `${state.isTenant ? 'The node' : `Node ${state.fleet.self}`} does not answer. This is what it reported last. Reconnecting…`
-    : ''
   const trouble = {
-    open: nodeTrouble,
+    open: state?.isNodeLost ? lossText(state) : '',
     lost: 'The command dwcp dashboard does not answer. Reconnecting… If you have started it again, open its new link.',
     refused: 'You are not logged in. Each link works once: open the one that dwcp dashboard has printed last.',
   }[connection]
@@ -52,6 +52,12 @@ function Page(): VNode {
   return <IsDark value={isDark}>{state ? <Fleet state={state} isLive={trouble === ''} route={route} header={header} /> : header()}</IsDark>
 }
 
+function lossText({ fleet, isTenant, refusal }: DashboardState): string {
+  const node = isTenant ? 'The node' : `Node ${fleet.self}`
+  if (refusal === undefined) return `${node} does not answer. This is what it reported last. Reconnecting…`
+  return `${node} refuses the token of this dashboard: ${refusal}. Start dwcp dashboard again with a valid one in DWCP_TOKEN.`
+}
+
 function Header({
   route,
   view,
@@ -69,7 +75,7 @@ function Header({
       <img src="icon.svg" alt="" width="26" height="26" />
       <h1>DWCP</h1>
       <nav aria-label="Views">
-        {TABS.slice(0, view?.isTenant ? 2 : undefined).map(([title, name]) => (
+        {TABS.slice(0, view?.isTenant ? 3 : undefined).map(([title, name]) => (
           <a key={title} href={hrefOf(name)} aria-current={title === current && 'page'}>
             {title}{' '}
             {name === '' && problems > 0 && (
@@ -112,12 +118,14 @@ interface FleetProps {
 }
 
 function Fleet({ state, isLive, route, header }: FleetProps): VNode {
-  const view = useView(state, isLive)
+  const [order, setOrder] = useState<Order | undefined>(undefined)
+  const view = useView(state, isLive, setOrder)
   const main = useRef<HTMLElement>(null)
   const first = useRef(route)
   // The link that was followed is gone, so the keyboard goes on at the top of the new view.
   useEffect(() => {
     if (route === first.current) return
+    setOrder(undefined)
     main.current?.focus({ preventScroll: true })
     scrollTo(0, 0)
   }, [route])
@@ -127,12 +135,14 @@ function Fleet({ state, isLive, route, header }: FleetProps): VNode {
       <main key={`${route.view}/${route.name}`} ref={main} tabindex={-1} class={isLive ? 'stack' : 'stack stale'}>
         {contentOf(route, view)}
       </main>
+      {order && <OrderDialog key={order.verb} view={view} order={order} onClose={() => setOrder(undefined)} />}
     </>
   )
 }
 
 function contentOf({ view: shown, name }: Route, view: View): VNode {
   if (shown === 'workloads') return name === '' ? <Workloads view={view} rows={view.rows} /> : <WorkloadPage view={view} name={name} />
+  if (shown === 'jobs') return <JobsPage view={view} />
   if (shown === 'specs') return <SpecPage view={view} name={name} />
   if (shown === 'on' || (shown === 'nodes' && view.isTenant))
     return <Workloads view={view} rows={view.rows.filter(({ node }) => node === name)} title={`Workloads on ${name}`} />

@@ -1,10 +1,10 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, NodeResources, RelayedLink } from '@dwcp/core'
-import type { VNode } from 'preact'
-import type { FleetView } from '../src/control/fleet-view.js'
+import type { ComponentChildren, VNode } from 'preact'
 import { formatBytes, formatCount } from '../src/units.js'
 import { Bar } from './panel.js'
 import { hrefOf } from './route.js'
+import type { View } from './view.js'
 
 export const conditionOf = ({ disk, state, isDraining }: FleetMember): string =>
   state !== 'alive' ? state : disk ? `disk ${disk}` : isDraining ? 'draining' : state
@@ -14,8 +14,14 @@ export function reserved({ capacity, free }: FleetMember, resource: keyof NodeRe
   return capacity && free ? capacity[resource] - free[resource] : 0
 }
 
-export function NodeDetails({ node, fleet }: { readonly node: FleetMember; readonly fleet: FleetView }): VNode {
-  const names = fleet.workloads.filter((workload) => workload.node === node.id).map(({ id }) => id)
+/** Shows a node with what it has. The children are the buttons of its commands. */
+export function NodeDetails(props: { readonly node: FleetMember; readonly view: View; readonly children: ComponentChildren }): VNode {
+  const { node, view, children } = props
+  const { fleet, rows } = view
+  const own = rows.filter((row) => row.node === node.id)
+  const running = own.flatMap(({ hosted, isAtRest, name }) => (hosted && !isAtRest ? [name] : []))
+  const resting = own.flatMap(({ isAtRest, name }) => (isAtRest ? [name] : []))
+  const replicas = rows.flatMap((row) => (row.node !== node.id && row.copies?.keepers.includes(node.id) ? [row.name] : []))
   const peerIn = ({ from, to }: Pick<RelayedLink, 'from' | 'to'>): readonly string[] =>
     from === node.id ? [to] : to === node.id ? [from] : []
   const relayed = (fleet.relayed ?? []).flatMap((link) => peerIn(link).map((peer) => `${peer} by ${link.relay}`))
@@ -34,10 +40,13 @@ export function NodeDetails({ node, fleet }: { readonly node: FleetMember; reado
         <a class="end" href={hrefOf('on', node.id)}>
           Its workloads
         </a>
+        {children}
       </div>
       {node.gossips ? (
         <dl>
-          <Names title="Runs" names={names} />
+          <Names title="Runs" names={running} />
+          {resting.length > 0 && <Names title="Stopped" names={resting} />}
+          {replicas.length > 0 && <Names title="Has replicas of" names={replicas} />}
           {relayed.length > 0 && <Names title="Relayed links to" names={relayed} />}
           {unreachable.length > 0 && <Names title="Cannot reach" names={unreachable} />}
           {node.capacity && <Reservations nodes={[node]} />}

@@ -1,6 +1,6 @@
 import type { FleetMember, NodeResources } from '@dwcp/core'
 import type { VNode } from 'preact'
-import type { FleetView } from '../src/control/fleet-view.js'
+import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
 import { tallyText } from '../src/large-lists.js'
 import { right } from '../src/table.js'
 import { formatBytes } from '../src/units.js'
@@ -12,7 +12,7 @@ import { Table } from './table.js'
 import type { View } from './view.js'
 
 interface AllNodesProps {
-  readonly fleet: FleetView
+  readonly view: View
   readonly selected: string | undefined
   readonly onSelect: (node: string) => void
 }
@@ -27,8 +27,8 @@ const MAX_ROWS = 8
 const collator = new Intl.Collator('en', { numeric: true })
 
 /** Lists the nodes that are not healthy, and then the others by name. If not all fit, those with the most workloads are shown. */
-export function NodeList({ view: { fleet } }: { readonly view: View }): VNode {
-  const countOf = workloadCounter(fleet)
+export function NodeList({ view: { fleet, rows } }: { readonly view: View }): VNode {
+  const countOf = workloadCounter(rows)
   const sorted = inOrder(fleet.nodes, (node) => (fleet.nodes.length > MAX_ROWS ? countOf(node) : 0))
   const nameOf = (id: string): VNode => (
     <a class="name" href={hrefOf('nodes', id)}>
@@ -43,7 +43,7 @@ export function NodeList({ view: { fleet } }: { readonly view: View }): VNode {
 }
 
 /** Counts the nodes of a large fleet, and lists them page by page. Those that are not healthy come first. */
-export function AllNodes({ fleet, selected, onSelect }: AllNodesProps): VNode {
+export function AllNodes({ view: { fleet, rows }, selected, onSelect }: AllNodesProps): VNode {
   const textOf = (node: FleetMember): string =>
     [node.id, conditionOf(node), ...Object.entries(node.labels).map((pair) => pair.join('='))].join(' ')
   const { shown, search, pager } = usePaged(
@@ -60,7 +60,7 @@ export function AllNodes({ fleet, selected, onSelect }: AllNodesProps): VNode {
   const note = [tallyText(fleet.nodes.map(conditionOf)), search]
   return (
     <Panel title="Nodes" note={note} empty={shown.length === 0 && 'No node matches the filter.'} footer={pager}>
-      <NodeTable nodes={shown} countOf={workloadCounter(fleet)} nameOf={nameOf} />
+      <NodeTable nodes={shown} countOf={workloadCounter(rows)} nameOf={nameOf} />
     </Panel>
   )
 }
@@ -97,9 +97,9 @@ function NodeTable({ nodes, countOf, nameOf }: NodeTableProps): VNode {
   )
 }
 
-function workloadCounter({ workloads }: FleetView): (node: FleetMember) => number {
-  const counts = new Map<string, number>()
-  for (const { node } of workloads) counts.set(node, (counts.get(node) ?? 0) + 1)
+function workloadCounter(rows: readonly WorkloadRow[]): (node: FleetMember) => number {
+  const counts = new Map<string | undefined, number>()
+  for (const { node } of rows) counts.set(node, (counts.get(node) ?? 0) + 1)
   return ({ id }) => counts.get(id) ?? 0
 }
 

@@ -4,6 +4,22 @@ import { changeText, type Revision, withShortDigests } from './history-text.js'
 import type { Order } from './order-dialog.js'
 import type { ListedSpec } from './view.js'
 
+/** Names a workload as the page shows it, so that its node refuses an order once the name has passed to another, or it has moved. */
+export const expectationsOf = ({
+  name,
+  node,
+  uid,
+}: WorkloadRow): { workload: string; uid?: string; expectedNode?: string | undefined } => ({
+  workload: name,
+  ...(uid !== undefined && { uid, expectedNode: node }),
+})
+
+/** As {@link expectationsOf}. A program on a node of 3.4.0 has no uid, so its epoch stands in. */
+export const targetOf = (row: WorkloadRow): ReturnType<typeof expectationsOf> & { epoch?: number } => ({
+  ...expectationsOf(row),
+  ...(row.uid === undefined && row.hosted && { epoch: row.hosted.epoch }),
+})
+
 /** Lists the orders that make sense for a spec in its present state. They hold for all its workloads. */
 export function specOrders(listed: ListedSpec, rows: readonly WorkloadRow[], revisions: readonly Revision[] = []): readonly Order[] {
   const { name, state } = listed
@@ -33,6 +49,7 @@ export function specOrders(listed: ListedSpec, rows: readonly WorkloadRow[], rev
     ...stopOrStart(
       name,
       rows.filter(({ spec }) => spec === name),
+      listed,
     ).map(whileUnchanged),
     remove,
   ]
@@ -50,9 +67,9 @@ function whileUnchanged(order: Order): Order {
       shown = await read()
       return preview()
     },
-    async give() {
+    async give(given) {
       if ((await read()) !== shown) throw new Error(`The spec ${name} has changed since you were asked, so nothing was done.`)
-      return give()
+      return give(given)
     },
   }
 }
@@ -61,8 +78,7 @@ function whileUnchanged(order: Order): Order {
 export function undeclaredOrders(row: WorkloadRow): readonly Order[] {
   const { name, hosted } = row
   if (hosted === undefined) return stopOrStart(name, [row])
-  // With the epoch, the owner refuses the order if another workload has taken the name meanwhile.
-  const target = { workload: name, epoch: hosted.epoch }
+  const target = targetOf(row)
   const revive: Order = { verb: 'Revive', subject: name, give: () => api.call('revive', target).then(() => `${name} runs again.`) }
   const end: Order = {
     verb: 'End',
@@ -76,10 +92,10 @@ export function undeclaredOrders(row: WorkloadRow): readonly Order[] {
 }
 
 /** Gives the order that gives up a lost workload, with or without a spec. */
-export function lostOrders({ hosted, name, status }: WorkloadRow): readonly Order[] {
+export function lostOrders({ hosted, name, status, uid }: WorkloadRow): readonly Order[] {
   if (status !== 'lost' || hosted !== undefined) return []
-  const target = { workload: name }
-  // No node lists its epoch, and a yes must not end what somebody has restored meanwhile.
+  const target = { workload: name, uid }
+  // A restore keeps the uid, and a yes must not end what somebody has restored meanwhile.
   const whyLost = async (): Promise<string> => {
     const now = await api.call('explain', { name })
     if (now.status !== 'lost') throw new Error(`${name} is no longer lost, so nothing was done.`)
@@ -118,15 +134,29 @@ export function rollbackOrder(name: string, revision?: Revision): Order {
   })
 }
 
-/** Gives the order that starts these workloads if one of them is stopped or off, or else the one that stops them, if they can be. */
-export function stopOrStart(name: string, rows: readonly WorkloadRow[]): readonly Order[] {
-  if (rows.some(({ isAtRest }) => isAtRest))
-    return [{ verb: 'Start', subject: name, give: () => api.call('start', { workload: name }).then(() => `${name} runs again.`) }]
-  if (!rows.some(({ hosted }) => hosted?.durable ?? hosted?.outlivesNode)) return []
-  const who = rows.length === 1 ? name : `Each of the ${rows.length} workloads of ${name}`
-  const effect = rows.some(({ kind }) => kind !== undefined)
-    ? 'is asked to shut down, and its plug is pulled if it does not. Its disks are kept.'
+/** Gives the order that starts those of these workloads that are stopped or off, and the one that stops the others, if they can be. */
+export function stopOrStart(name: string, rows: readonly WorkloadRow[], listed?: ListedSpec): readonly Order[] {
+  // The name of a spec with `count` is that of no workload.
+  const named = rows.find((row) => row.name === name)
+  const target = named === undefined ? { workload: name } : expectationsOf(named)
+  const running = rows.filter(({ hosted, isAtRest }) => !isAtRest && (hosted?.durable ?? hosted?.outlivesNode))
+  const [first] = running
+  const isMachine = running.some(({ kind }) => kind !== undefined)
+  const who = running.length === 1 ? `${first?.name} on ${first?.node}` : `Each of the ${running.length} running workloads of ${name}`
+  const effect = isMachine
+    ? 'is asked to shut down, and its plug is pulled if it has not after 90 s. Its disks are kept.'
     : 'answers no calls until it is started. Its state and its copies are kept.'
-  const give = (): Promise<string> => api.call('stop', { workload: name }).then(() => `${name} is stopped.`)
-  return [{ verb: 'Stop', subject: name, preview: async () => [`${who} ${effect}`], give }]
+  const start: Order = { verb: 'Start', subject: name, give: () => api.call('start', target).then(() => `${name} runs again.`) }
+  const stop: Order = {
+    verb: 'Stop',
+    subject: name,
+    preview: async () => [`${who} ${effect}`],
+    awaits: isMachine ? 'Waiting for the guest to shut down. After 90 s its plug is pulled.' : 'Waiting for its copies to note the stop.',
+    async give() {
+      const { outcome } = await api.call('stop', target)
+      return outcome === 'plug pulled' ? `${name} has not shut down in time, so its plug was pulled.` : `${name} is stopped.`
+    },
+  }
+  const mayStart = rows.some(({ isAtRest }) => isAtRest) && listed?.spec['stopped'] !== true
+  return [...(mayStart ? [start] : []), ...(first ? [stop] : [])]
 }

@@ -11,6 +11,11 @@ interface Paged<Row> {
   readonly pager: VNode | false
 }
 
+interface Choice {
+  readonly filter: string
+  readonly page: number
+}
+
 /** Keeps the rows whose text has each word of the filter, and gives one page of them. */
 export function usePaged<Row>(
   what: string,
@@ -18,7 +23,12 @@ export function usePaged<Row>(
   textOf: (row: Row) => string,
   fields = 'name, node or state',
 ): Paged<Row> {
-  const [{ filter, page: wanted }, set] = useState({ filter: '', page: 0 })
+  // The entry of the browser's history keeps both, so that Back returns to the same rows.
+  const [{ filter, page: wanted }, setChoice] = useState<Choice>(history.state?.[what] ?? { filter: '', page: 0 })
+  const set = (choice: Choice): void => {
+    setChoice(choice)
+    history.replaceState({ ...history.state, [what]: choice }, '')
+  }
   const words = filter.toLowerCase().split(/\s+/)
   const matches = rows.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)))
   const lastPage = Math.max(0, Math.ceil(matches.length / PAGE_ROWS) - 1)
@@ -35,6 +45,7 @@ export function usePaged<Row>(
   const search = (
     <input
       type="search"
+      value={filter}
       aria-label={`Filter ${what}`}
       aria-keyshortcuts="/"
       placeholder={`Filter by ${fields}`}

@@ -15,8 +15,8 @@ interface PlacementProps {
 }
 
 /** Shows the owner of a workload, its keepers, and what the other members could do for it. */
-export function Placement({ view: { fleet, isTenant }, row: { node: owner, hosted }, reasons = {} }: PlacementProps): VNode {
-  const { keepers = [], wanted = 0 } = hosted?.durable ?? {}
+export function Placement({ view: { fleet, isTenant }, row: { node: owner, copies }, reasons = {} }: PlacementProps): VNode {
+  const { keepers = [], wanted = 0 } = copies ?? {}
   const states = new Map(fleet.nodes.map(({ id, state }) => [id, state]))
   const whys = new Map(Object.entries(reasons))
   const ids = [...new Set([...(owner === undefined ? [] : [owner]), ...keepers, ...whys.keys()])]

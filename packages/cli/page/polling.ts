@@ -22,7 +22,11 @@ document.addEventListener('visibilitychange', refresh)
  * Asks again and again while `isWanted` and the page is visible. After a failure it keeps the last answer, which `ask` gets too.
  * `ask` is read once, so a component that asks about something else needs another key.
  */
-export function usePolled<T>(ask: (options: { readonly signal: AbortSignal }, last?: T) => Promise<T>, isWanted: boolean): Polled<T> {
+export function usePolled<T>(
+  ask: (options: { readonly signal: AbortSignal }, last?: T) => Promise<T>,
+  isWanted: boolean,
+  pauseMs: number = POLL_MS,
+): Polled<T> {
   const [polled, setPolled] = useState<Polled<T>>({})
   useEffect(() => {
     if (!isWanted) return undefined
@@ -40,7 +44,7 @@ export function usePolled<T>(ask: (options: { readonly signal: AbortSignal }, la
       }
       if (cancel.aborted) return
       setPolled({ ...(value !== undefined && { value }), ...(failure !== undefined && { failure }) })
-      timer = window.setTimeout(begin, Math.max(POLL_MS, Math.min(TIMEOUT_MS, PAUSE_RATIO * (performance.now() - startedMs))))
+      timer = window.setTimeout(begin, Math.max(pauseMs, Math.min(TIMEOUT_MS, PAUSE_RATIO * (performance.now() - startedMs))))
     }
     const end = (): void => {
       clearTimeout(timer)

@@ -11,7 +11,7 @@ export interface Route {
 export const loginToken = (): string => (location.hash.startsWith('#/') ? '' : location.hash.slice(1))
 
 /** The address of a view. `on` lists the workloads on the node of that name. */
-export const hrefOf = (view: '' | 'workloads' | 'specs' | 'on' | 'nodes' | 'cluster', name?: string): string =>
+export const hrefOf = (view: '' | 'workloads' | 'specs' | 'on' | 'jobs' | 'nodes' | 'cluster', name?: string): string =>
   name === undefined ? `#/${view}` : `#/${view}/${encodeURIComponent(name).replaceAll('%2F', '/')}`
 
 /** Follows the address of the page. */

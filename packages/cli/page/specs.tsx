@@ -11,6 +11,12 @@ import type { ListedSpec, View } from './view.js'
 /** Whether a spec and its one workload have the same name, and so share a page. */
 export const isSingle = ({ spec, workloads }: ListedSpec): boolean => workloads === 1 && spec['count'] === undefined
 
+/** The status of a spec is that of the workload that does worst, which alone would say that all are stopped. */
+export const stateOf = (listed: ListedSpec): string =>
+  shownState(
+    listed.status === 'stopped' && (listed.inStatus ?? 0) < (listed.workloads ?? 0) ? { ...listed, status: 'partly stopped' } : listed,
+  )
+
 /** Shows what a group was told to run. What needs attention comes first, and then the workloads. */
 export function Specs({ view: { declared, rows } }: { readonly view: View }): VNode {
   const { specs = [], isPaused } = declared.value ?? {}
@@ -19,7 +25,7 @@ export function Specs({ view: { declared, rows } }: { readonly view: View }): VN
   const nodesOf = ({ kind, name, node }: ListedSpec): readonly string[] =>
     kind === 'workload' && places.has(name) ? [...(places.get(name) ?? [])] : node === undefined ? [] : [node]
   const sorted = specs
-    .map((one) => ({ ...one, state: shownState(one) }))
+    .map((one) => ({ ...one, state: stateOf(one) }))
     .toSorted((one, other) => byUrgency(one, other) || Number(other.kind === 'workload') - Number(one.kind === 'workload'))
   const { shown, search, pager } = usePaged('specs', sorted, (one) => [one.name, one.kind, one.state, ...nodesOf(one)].join(' '))
   const whyNone = specs.length > 0 ? 'No spec matches the filter.' : 'Nothing is declared. Try: dwcp apply'

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
 
 const UNITS = [
   ['d', 86_400_000],
@@ -18,4 +19,15 @@ export function Time({ at, asAge = false }: { readonly at: number | string; read
   const [unit, unitMs] = UNITS.find(([, ms]) => ageMs >= ms) ?? UNITS[3]
   const moment = date.toDateString() === new Date().toDateString() ? clockTime(date.getTime()) : full
   return <time title={full}>{asAge ? `${Math.floor(ageMs / unitMs)} ${unit} ago` : moment}</time>
+}
+
+/** Says for how long something has run, and counts on. */
+export function Elapsed({ sinceMs }: { readonly sinceMs: number }): VNode {
+  const [nowMs, setNowMs] = useState(Date.now)
+  useEffect(() => {
+    const timer = setInterval(() => setNowMs(Date.now()), 1000)
+    return () => clearInterval(timer)
+  }, [])
+  const seconds = Math.max(0, Math.floor((nowMs - sinceMs) / 1000))
+  return <time>{`for ${seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`}`}</time>
 }

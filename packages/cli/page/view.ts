@@ -4,6 +4,7 @@ import type { DashboardState } from '../src/dashboard/dashboard-state.js'
 import { type WorkloadRow, workloadRows } from '../src/dashboard/workload-rows.js'
 import { api } from './connection.js'
 import { type LinkHistories, useLinkHistories } from './links.js'
+import type { Order } from './order-dialog.js'
 import { type Polled, usePolled } from './polling.js'
 
 /** The result of an operation. */
@@ -20,6 +21,9 @@ export interface View extends DashboardState {
   readonly mayDeploy: (name: string) => boolean | undefined
   /** No role in a tenant allows a move. */
   readonly mayMove: boolean
+  readonly mayDrain: boolean
+  /** Opens the dialog of an order. */
+  readonly onOrder: (order: Order) => void
   readonly declared: Polled<Answer<'spec.list'>>
   readonly overview: Polled<Answer<'control.overview'>>
   readonly rows: readonly WorkloadRow[]
@@ -28,7 +32,7 @@ export interface View extends DashboardState {
 }
 
 /** Adds to the fleet what the control plane says. */
-export function useView(state: DashboardState, isLive: boolean): View {
+export function useView(state: DashboardState, isLive: boolean, onOrder: View['onOrder']): View {
   const { fleet } = state
   const hasGroup = fleet.group !== undefined || state.isTenant === true
   const { value: caller, failure } = usePolled(async (options, last?: Answer<'whoami'>) => last ?? api.call('whoami', {}, options), isLive)
@@ -52,6 +56,8 @@ export function useView(state: DashboardState, isLive: boolean): View {
     caller,
     mayDeploy,
     mayMove,
+    mayDrain: mayMove && caller?.role !== 'deployer',
+    onOrder,
     declared,
     overview,
     rows,

@@ -1,24 +1,24 @@
-import type { FleetWorkload } from '@dwcp/core'
 import type { ComponentChildren, VNode } from 'preact'
-import { useState } from 'preact/hooks'
-import { shownState } from '../src/control/shown-state.js'
 import { toneOf } from '../src/dashboard/spec-tones.js'
+import { isMovable } from '../src/dashboard/workload-rows.js'
 import { formatBytes } from '../src/units.js'
 import { api } from './connection.js'
 import { Decisions } from './decisions.js'
 import { History } from './history.js'
 import { withShortDigests } from './history-text.js'
+import { progressText } from './job-text.js'
+import { Jobs } from './jobs.js'
 import { Console, Logs } from './logs.js'
-import { progressText } from './migrations.js'
-import { MoveDialog } from './move-dialog.js'
+import { moveOrder } from './move-order.js'
 import { formatCores } from './node-details.js'
-import { type Order, OrderDialog } from './order-dialog.js'
+import { OrderButtons } from './order-dialog.js'
 import { lostOrders, specOrders, stopOrStart, undeclaredOrders } from './orders.js'
 import { Fact, Panel, State } from './panel.js'
 import { Placement } from './placement.js'
 import { type Polled, usePolled } from './polling.js'
 import { hrefOf } from './route.js'
-import { isSingle } from './specs.js'
+import { Snapshots } from './snapshots.js'
+import { isSingle, stateOf } from './specs.js'
 import type { Answer, ListedSpec, View } from './view.js'
 import { WorkloadCharts } from './workload-charts.js'
 import { Workloads } from './workloads.js'
@@ -37,33 +37,26 @@ export function WorkloadPage(props: PageProps): VNode {
 
 /** If its spec declares other workloads too, the orders for all of them are on the page of the spec. */
 function OneWorkload({ view, name }: PageProps): VNode {
-  const { fleet, hasGroup, isLive, mayMove } = view
+  const { hasGroup, isLive, mayMove, onOrder } = view
   const mayDeploy = view.mayDeploy(name)
   const row = view.rows.find((one) => one.name === name)
   const listed = specOf(view, row?.spec)
   const own = listed && isSingle(listed) ? listed : undefined
   const explained = usePolled((options) => api.call('explain', { name }, options), isLive && hasGroup)
-  const [order, setOrder] = useState<Order | undefined>(undefined)
-  const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
   const history = useHistory(view, listed?.name)
   const { hosted } = row ?? {}
   const isUndeclared = mayMove && row !== undefined && row.spec === undefined && (!hasGroup || explained.value?.state === 'not declared')
   // Shards stop together, so only one of a spec with count is stopped alone.
-  const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row]) : []
+  const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row], listed) : []
   const orders = own ? specOrders(own, view.rows, history.value?.revisions) : isUndeclared ? undeclaredOrders(row) : memberOrders
   // The fleet says only that it is lost. The control plane knows its backup and the ways out.
   const why = row?.status === 'lost' && explained.value?.status === 'lost' ? explained.value.why : row?.why
-  const canMove = isLive && hosted?.migration === undefined
-  const Output = row?.kind === 'qemu' || (listed?.spec['machine'] ?? listed?.spec['image']) !== undefined ? Console : Logs
+  const isMachine = row?.kind === 'qemu' || (listed?.spec['machine'] ?? listed?.spec['image']) !== undefined
+  const moves = mayMove && row && isMovable(row) && hosted?.migration === undefined ? [moveOrder(row)] : []
   return (
     <>
       <Title name={name} state={row?.state} parent={listed && !own ? listed.name : undefined}>
-        {mayMove && hosted && (
-          <button type="button" aria-disabled={!canMove} onClick={() => canMove && setMoving(hosted)}>
-            Move…
-          </button>
-        )}
-        <Buttons view={view} name={name} orders={[...orders, ...(row ? lostOrders(row) : [])]} onOrder={setOrder} />
+        {mayDeploy && <OrderButtons view={view} orders={[...moves, ...orders, ...(row ? lostOrders(row) : [])]} />}
       </Title>
       {row === undefined ? (
         <Unknown view={view} what={`No workload is named ${name}.`} />
@@ -77,7 +70,7 @@ function OneWorkload({ view, name }: PageProps): VNode {
             {hosted?.from && !hosted.migration && <span class="muted">came from {hosted.from}</span>}
             {hosted?.migration && <span class="badge migration">{`→ ${hosted.migration.to}, ${progressText(hosted.migration)}`}</span>}
           </Fact>
-          <Fact name="Kind">{hosted ? `${hosted.durable ? 'durable ' : ''}${row.kind ?? 'program'}` : (row.kind ?? '—')}</Fact>
+          <Fact name="Kind">{(hosted ?? row.kind) ? `${row.copies ? 'durable ' : ''}${row.kind ?? 'program'}` : '—'}</Fact>
           <Fact name="Reserved">
             {hosted ? `${formatCores(hosted.demand.cpuMilli)} cores, ${formatBytes(hosted.demand.memoryBytes)}` : '—'}
           </Fact>
@@ -89,20 +82,26 @@ function OneWorkload({ view, name }: PageProps): VNode {
       {row && <WorkloadCharts name={name} isWanted={isLive && hosted !== undefined} />}
       <div class="columns">
         <div class="stack">
-          {row && mayDeploy && <Output name={name} isLive={isLive} />}
+          {row &&
+            mayDeploy &&
+            (isMachine ? (
+              <Console name={name} isLive={isLive} isOff={hosted === undefined && row.isAtRest === true} />
+            ) : (
+              <Logs name={name} isLive={isLive} />
+            ))}
           {row && mayDeploy === false && (
             <Panel title="Logs" empty="Logs may hold the data of users, so they need the role deployer." children={null} />
           )}
+          {row && isMachine && <Snapshots view={view} row={row} />}
           {row && <Placement view={view} row={row} reasons={explained.value?.nodes} />}
           {own && <SpecText listed={own} />}
         </div>
         <div class="stack">
-          {listed && <History polled={history} onOrder={own && mayDeploy && isLive ? setOrder : undefined} />}
+          <Jobs view={view} workload={name} />
+          {listed && <History polled={history} onOrder={own && mayDeploy && isLive ? onOrder : undefined} />}
           {hasGroup && (row ?? explained.value) && <Decisions view={view} polled={explained} />}
         </div>
       </div>
-      {order && <OrderDialog order={order} onClose={() => setOrder(undefined)} />}
-      {moving && <MoveDialog workload={moving} fleet={fleet} onClose={() => setMoving(undefined)} />}
     </>
   )
 }
@@ -112,30 +111,28 @@ export function SpecPage({ view, name }: PageProps): VNode {
   const listed = specOf(view, name)
   const explained = usePolled((options) => api.call('explain', { name }, options), view.isLive && listed !== undefined)
   const history = useHistory(view, listed?.name)
-  const [order, setOrder] = useState<Order | undefined>(undefined)
   return (
     <>
-      <Title name={name} state={listed && shownState(listed)}>
-        {listed && <Buttons view={view} name={name} orders={specOrders(listed, view.rows, history.value?.revisions)} onOrder={setOrder} />}
+      <Title name={name} state={listed && stateOf(listed)}>
+        {listed && view.mayDeploy(name) && <OrderButtons view={view} orders={specOrders(listed, view.rows, history.value?.revisions)} />}
       </Title>
       {listed === undefined ? (
         <Unknown view={view} what={`No spec is named ${name}.`} />
       ) : (
         <>
-          <Why state={shownState(listed)} texts={[listed.why, explained.value?.health, listed.losses, leftText(listed)]} />
+          <Why state={stateOf(listed)} texts={[listed.why, explained.value?.health, listed.losses, leftText(listed)]} />
           <div class="columns">
             <div class="stack">
               <Workloads view={view} rows={view.rows.filter((row) => row.spec === name || listed.left?.includes(row.name))} />
               <SpecText listed={listed} />
             </div>
             <div class="stack">
-              <History polled={history} onOrder={view.mayDeploy(name) && view.isLive ? setOrder : undefined} />
+              <History polled={history} onOrder={view.mayDeploy(name) && view.isLive ? view.onOrder : undefined} />
               <Decisions view={view} polled={explained} />
             </div>
           </div>
         </>
       )}
-      {order && <OrderDialog order={order} onClose={() => setOrder(undefined)} />}
     </>
   )
 }
@@ -171,29 +168,6 @@ function Title(props: {
       </div>
     </div>
   )
-}
-
-function Buttons(props: {
-  readonly view: View
-  readonly name: string
-  readonly orders: readonly Order[]
-  readonly onOrder: (order: Order) => void
-}): VNode | null {
-  const { isLive, mayDeploy } = props.view
-  if (!mayDeploy(props.name)) return null
-  // Stop and Start are one button, which keeps the focus when it turns into the other.
-  const button = (order: Order): VNode => (
-    <button
-      key={order.verb === 'Start' ? 'Stop' : order.verb}
-      type="button"
-      class={order.destroysState ? 'gone toned' : ''}
-      aria-disabled={!isLive}
-      onClick={() => isLive && props.onOrder(order)}
-    >
-      {`${order.verb}${order.preview ? '…' : ''}`}
-    </button>
-  )
-  return <>{props.orders.map(button)}</>
 }
 
 /** Says why a workload is in its state. That stands out unless all is well. */

@@ -1,11 +1,10 @@
-import type { FleetWorkload } from '@dwcp/core'
 import type { VNode } from 'preact'
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
+import { useLayoutEffect, useRef } from 'preact/hooks'
+import { isMovable, type WorkloadRow } from '../src/dashboard/workload-rows.js'
 import { copiesText } from '../src/node/workload-text.js'
 import { right } from '../src/table.js'
 import { formatBytes } from '../src/units.js'
-import { MoveDialog } from './move-dialog.js'
+import { moveOrder } from './move-order.js'
 import { formatCores } from './node-details.js'
 import { usePaged } from './paging.js'
 import { Panel, State } from './panel.js'
@@ -20,8 +19,7 @@ interface WorkloadsProps {
 }
 
 /** Lists workloads, a page at a time. */
-export function Workloads({ view: { fleet, isLive, mayMove }, rows, title = 'Workloads' }: WorkloadsProps): VNode {
-  const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
+export function Workloads({ view: { isLive, mayMove, onOrder }, rows, title = 'Workloads' }: WorkloadsProps): VNode {
   const { shown, search, pager } = usePaged('workloads', rows, ({ name, node = '', state }) => `${name} ${node} ${state}`)
   const moved = useRef<string | undefined>(undefined)
   // Around a move a workload may be listed nowhere, also after the dialog has closed. The focus that its row loses goes to its next one.
@@ -30,59 +28,57 @@ export function Workloads({ view: { fleet, isLive, mayMove }, rows, title = 'Wor
     const button = [...document.querySelectorAll('button')].find(({ value }) => value === moved.current)
     button?.focus({ preventScroll: true })
   })
-  const close = (): void => {
-    moved.current = moving?.id
+  const move = (row: WorkloadRow): void => {
+    moved.current = row.name
     addEventListener('pointerdown', () => (moved.current = undefined), { once: true })
-    setMoving(undefined)
+    onOrder(moveOrder(row))
   }
   const whyNone = rows.length > 0 ? 'No workload matches the filter.' : 'Nothing runs here yet. Try: dwcp start hash-chain'
   return (
-    <>
-      <Panel title={title} note={search} empty={shown.length === 0 && whyNone} footer={pager}>
-        <Table columns={['Name', 'State', 'Node', 'Copies', right('Cores'), right('Memory'), '']}>
-          {shown.map(({ name, node, state, why, hosted }, index) => {
-            const canMove = isLive && hosted?.migration === undefined
-            return (
-              <tr key={shown.findIndex((other) => other.name === name) === index ? name : `${node}/${name}`}>
-                <td>
-                  <WorkloadLink name={name} />
+    <Panel title={title} note={search} empty={shown.length === 0 && whyNone} footer={pager}>
+      <Table columns={['Name', 'State', 'Node', 'Copies', right('Cores'), right('Memory'), '']}>
+        {shown.map((row, index) => {
+          const { name, node, state, why, hosted, copies } = row
+          const canMove = isLive && hosted?.migration === undefined
+          return (
+            <tr key={shown.findIndex((other) => other.name === name) === index ? name : `${node}/${name}`}>
+              <td>
+                <WorkloadLink name={name} />
+              </td>
+              <td title={why}>
+                <State state={state} />
+              </td>
+              <td>
+                {node} {hosted?.migration && <span class="badge migration">→ {hosted.migration.to}</span>}
+              </td>
+              {hosted ? (
+                <>
+                  <td class="muted">{copies && copiesText(copies)}</td>
+                  <td class="number">{formatCores(hosted.demand.cpuMilli)}</td>
+                  <td class="number">{formatBytes(hosted.demand.memoryBytes)}</td>
+                </>
+              ) : (
+                <td class="muted cut" colSpan={3} title={why}>
+                  {copies ? copiesText(copies) : why}
                 </td>
-                <td title={why}>
-                  <State state={state} />
-                </td>
-                <td>
-                  {node} {hosted?.migration && <span class="badge migration">→ {hosted.migration.to}</span>}
-                </td>
-                {hosted ? (
-                  <>
-                    <td class="muted">{hosted.durable && copiesText(hosted.durable)}</td>
-                    <td class="number">{formatCores(hosted.demand.cpuMilli)}</td>
-                    <td class="number">{formatBytes(hosted.demand.memoryBytes)}</td>
-                  </>
-                ) : (
-                  <td class="muted cut" colSpan={3} title={why}>
-                    {why}
-                  </td>
+              )}
+              <td class="number">
+                {mayMove && isMovable(row) && (
+                  <button
+                    type="button"
+                    value={name}
+                    aria-label={`Move ${name}`}
+                    aria-disabled={!canMove}
+                    onClick={() => canMove && move(row)}
+                  >
+                    Move…
+                  </button>
                 )}
-                <td class="number">
-                  {hosted && mayMove && (
-                    <button
-                      type="button"
-                      value={name}
-                      aria-label={`Move ${name}`}
-                      aria-disabled={!canMove}
-                      onClick={() => canMove && setMoving(hosted)}
-                    >
-                      Move…
-                    </button>
-                  )}
-                </td>
-              </tr>
-            )
-          })}
-        </Table>
-      </Panel>
-      {moving && <MoveDialog workload={moving} fleet={fleet} onClose={close} />}
-    </>
+              </td>
+            </tr>
+          )
+        })}
+      </Table>
+    </Panel>
   )
 }

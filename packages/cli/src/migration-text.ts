@@ -1,4 +1,4 @@
-import type { MigrationProgress, MigrationReport } from '@dwcp/core'
+import type { FleetMigrationReport, MigrationProgress, MigrationReport } from '@dwcp/core'
 import { formatTable, right } from './table.js'
 import { formatByteRate, formatBytes, formatDuration } from './units.js'
 
@@ -93,4 +93,14 @@ export function packedLine({ pages, payloadBytes }: MigrationReport['encoding'])
   const counted = Object.entries(pages).flatMap(([outcome, count]) => (count > 0 ? [`${count.toLocaleString('en')} ${outcome}`] : []))
   const packed = Object.entries(payloadBytes).flatMap(([codec, bytes]) => (bytes > 0 ? [`${formatBytes(bytes)} by ${codec}`] : []))
   return `pages: ${counted.join(', ') || 'none'}; packed: ${packed.join(', ') || 'nothing'}`
+}
+
+/** Says how a workload is after its move, in words that go before the name of the target. */
+export function whereText({ condition, isOff }: Pick<FleetMigrationReport, 'condition' | 'isOff'>): string {
+  if (isOff) return 'is off, and its disks are on'
+  return condition === undefined
+    ? 'runs on'
+    : ['paused', 'stopped'].includes(condition)
+      ? `is ${condition} on`
+      : `stands still (${condition}) on`
 }

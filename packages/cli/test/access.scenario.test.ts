@@ -150,7 +150,11 @@ test.skipIf(!hasChromium)('a tenant’s dashboard shows its workloads alone, and
   await page.goto(await Promise.race([url.promise, ended.then(() => '')]))
   await see('.totals', /2 of 2 running/)
   await see('header', 'deployer of shop, viewer of mall')
-  expect(await page.locator('nav a').allInnerTexts()).toEqual([expect.stringContaining('Overview'), expect.stringContaining('Workloads')])
+  expect(await page.locator('nav a').allInnerTexts()).toEqual([
+    expect.stringContaining('Overview'),
+    expect.stringContaining('Workloads'),
+    expect.stringContaining('Jobs'),
+  ])
   await page.locator('[aria-label=Specs]').getByText('mall/kv').click()
   await see('[aria-label=Logs]', 'need the role deployer')
   expect(await page.locator('main button').count()).toBe(0)

@@ -9,7 +9,7 @@ export interface FleetView extends Partial<Health> {
   readonly off?: readonly OffWorkloadStatus[]
   /** The disks under a machine's name that are no copy of its newest. */
   /** The workloads that have an owner, and are in no other list. */
-  readonly unloaded?: readonly Pick<FleetWorkload, 'id' | 'node' | 'status'>[]
+  readonly unloaded?: readonly Pick<FleetWorkload, 'id' | 'node' | 'status' | 'uid'>[]
   readonly unrelatedDisks?: readonly Pick<OffWorkloadStatus, 'id' | 'node' | 'sizeBytes'>[]
   readonly links: readonly FleetLinkStatus[]
   readonly relayed?: readonly RelayedLink[]

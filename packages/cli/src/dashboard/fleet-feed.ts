@@ -1,12 +1,11 @@
 import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
-import type { FleetMigrationReport } from '@dwcp/core'
-import { systemClock } from '@dwcp/interface'
-import { answerWith, type ControlCaller } from '../control/call.js'
+import { isDwcpError, systemClock } from '@dwcp/interface'
+import { answerWith, type ControlCaller, isUnknownOperation } from '../control/call.js'
 import type { FleetView } from '../control/fleet-view.js'
 import { withStatuses } from '../control/older-statuses.js'
 import { cliError } from '../errors.js'
 import { reachNode } from '../state-directory.js'
-import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
+import type { DashboardState } from './dashboard-state.js'
 
 const POLL_MS = 1000
 /** The node sends each change by itself, so a large fleet is asked for more rarely: so long for each node and workload. */
@@ -39,7 +38,7 @@ export class FleetFeed {
 
   constructor(directory: string, fleet: FleetView, isTenant: boolean) {
     this.#directory = directory
-    this.#state = { fleet, isTenant, isNodeLost: false, migrations: [] }
+    this.#state = { fleet, isTenant, isNodeLost: false }
   }
 
   get state(): DashboardState {
@@ -53,27 +52,42 @@ export class FleetFeed {
   /** Reconnects whenever the node is lost, and resolves when the signal aborts. */
   async follow(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.#watch(signal).catch(() => this.#set({ ...this.#state, isNodeLost: !signal.aborted }))
+      await this.#watch(signal).catch((error: unknown) => {
+        const { fleet, isTenant = false } = this.#state
+        this.#set({
+          fleet,
+          isTenant,
+          isNodeLost: !signal.aborted,
+          ...(isDwcpError(error, 'ERR_GATEWAY_TOKEN') && { refusal: error.message }),
+        })
+      })
       await sleepUntilAborted(systemClock, RECONNECT_MS, signal)
     }
   }
 
-  /** Calls an operation of the node, and notes the migration if it is one. */
+  /** Calls an operation of the node. */
   async call(name: string, args: ControlArguments, signal: AbortSignal | undefined): Promise<unknown> {
     using node = await reachNode(this.#directory)
-    const answer = await unlessAborted(signal, node.caller.call(name, args, withoutUndefined({ signal })))
-    if (name !== 'fleet-migrate') return answer
-    const report = answerWith<FleetMigrationReport>(answer, 'from', 'to', 'epoch')
-    const { workload, from, to, epoch } = report
-    this.#set(withMigration(this.#state, { workload, from, to, epoch, endedAtMs: Date.now(), hasMoved: true, report }))
-    return report
+    return await unlessAborted(signal, node.caller.call(name, args, withoutUndefined({ signal })))
+  }
+
+  /** Orders a job, which goes on when the signal aborts. */
+  async order(name: string, { key, ...args }: ControlArguments, signal: AbortSignal | undefined): Promise<unknown> {
+    using node = await reachNode(this.#directory)
+    try {
+      return await unlessAborted(signal, node.caller.call(name, { ...args, key }))
+    } catch (error) {
+      // A node of 3.4.0 has no jobs, and has refused the whole call for its key.
+      if (signal?.aborted || !(await node.caller.call('jobs.list', { limit: 1 }).then(() => false, isUnknownOperation))) throw error
+      return await unlessAborted(signal, node.caller.call(name, args))
+    }
   }
 
   async #watch(signal: AbortSignal): Promise<never> {
     using node = await reachNode(this.#directory)
     using lost = new LinkedAbort(signal)
-    const show = (fleet: FleetView): void => this.#set(withFleet(this.#state, fleet, Date.now()))
     const { isTenant = false } = this.#state
+    const show = (fleet: FleetView): void => this.#set({ fleet, isTenant, isNodeLost: false })
     if (!isTenant)
       node.caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
     // Bounded by the signal. A node that hangs keeps its socket open, so only asking shows that it is lost.

@@ -14,12 +14,15 @@ const FOR_VIEWERS = [
   'figures',
   'flags',
   'flags.rollout-status',
+  'jobs.list',
   'peer.list',
+  'snapshot.list',
   'spec.history',
   'spec.list',
   'whoami',
 ]
-const FOR_DEPLOYERS = ['console.read', 'end', 'fleet-migrate', 'logs.read', 'revive', 'start', 'stop']
+const FOR_DEPLOYERS = ['console.read', 'end', 'jobs.cancel', 'logs.read', 'revive', 'start', 'stop', 'undrain']
+const JOBS = ['fleet-migrate', 'snapshot.restore', 'snapshot.take']
 
 /**
  * Lists what a login allows: the operations that the page needs, and no more. Over the API, the node also checks the role of the token.
@@ -38,6 +41,8 @@ export function pageOperations(feed: FleetFeed, isReadOnly: boolean): ReadonlyMa
   const forViewers = FOR_VIEWERS.map((name) => passed(name))
   const forDeployers: readonly [string, PageOperation][] = [
     ...FOR_DEPLOYERS.map((name) => passed(name)),
+    ...JOBS.map((name): [string, PageOperation] => [name, (args, signal) => feed.order(name, args, signal)]),
+    ['drain', ({ key, node }, signal) => feed.order('drain', { key, node }, signal)],
     passed('spec.delete', { kind: 'workload' }),
     passed('spec.rollback', { kind: 'workload' }),
     ['spec.retry', retry],

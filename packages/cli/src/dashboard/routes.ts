@@ -48,14 +48,7 @@ export async function createRoutes(access: Access, feed: FleetFeed, isReadOnly: 
       for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value)
       return answerOperation(request, response, { call: (args, { signal }) => operation(args, signal), maxBodyBytes: MAX_BODY_BYTES })
     }
-    if (target !== 'POST migrate') return send(response, 404, 'The dashboard has nothing at this address.')
-    const { workload, to, exceedDowntime } = await readBody(request)
-    if (typeof workload !== 'string' || typeof to !== 'string')
-      return send(response, 400, `Send "workload" and "to" in at most ${MAX_BODY_BYTES} bytes of JSON.`)
-    const cancel = new AbortController()
-    response.once('close', () => cancel.abort())
-    const report = await operations.get('fleet-migrate')?.({ workload, to, exceedDowntime: exceedDowntime === true }, cancel.signal)
-    send(response, 200, JSON.stringify(report), 'application/json')
+    send(response, 404, 'The dashboard has nothing at this address.')
   }
 
   return (request, response) => void route(request, response).catch((error: unknown) => send(response, 502, messageOf(error)))

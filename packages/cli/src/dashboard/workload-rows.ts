@@ -1,4 +1,4 @@
-import type { FleetWorkload } from '@dwcp/core'
+import type { FleetWorkload, OffWorkloadStatus } from '@dwcp/core'
 import type { FleetView } from '../control/fleet-view.js'
 import { shownState } from '../control/shown-state.js'
 import { restartsText } from '../units.js'
@@ -21,6 +21,8 @@ export interface DeclaredState {
 /** A workload as the page lists it, whether it runs, is down, is off or is only declared. */
 export interface WorkloadRow {
   readonly name: string
+  /** Absent if it is only declared, and for a program on a node of 3.4.0. */
+  readonly uid?: string | undefined
   readonly status: string
   /** The text of its badge, which also tells of a rollout that has halted. */
   readonly state: string
@@ -35,6 +37,8 @@ export interface WorkloadRow {
   readonly isAtRest?: boolean
   /** Present while a node has it loaded. */
   readonly hosted?: FleetWorkload | undefined
+  /** Present if it is durable: the nodes that have all its writes, and how many should. */
+  readonly copies?: OffWorkloadStatus['copies']
 }
 
 const collator = new Intl.Collator('en', { numeric: true })
@@ -44,6 +48,9 @@ export const isRunning = ({ status }: WorkloadRow): boolean => ['running', 'slee
 
 /** Whether it lacks a copy and is not down. A stopped workload can lack one too. */
 export const isAtRisk = ({ hosted, status }: WorkloadRow): boolean => hosted?.durable?.condition === 'short of copies' && !isDown(status)
+
+/** Whether a node has it, and so could send it to another. */
+export const isMovable = ({ hosted, isAtRest }: WorkloadRow): boolean => hosted !== undefined || isAtRest === true
 
 /** Joins what the nodes and the loop say. What needs attention comes first. Two nodes may have a workload of one name. */
 export function workloadRows(
@@ -55,20 +62,23 @@ export function workloadRows(
   const seen: readonly Omit<WorkloadRow, 'state'>[] = [
     ...workloads.map((hosted) => ({
       name: hosted.id,
+      uid: hosted.uid,
       node: hosted.node,
       status: hosted.status,
       kind: hosted.kind,
       hosted,
+      copies: hosted.durable,
       ...detailsOf(hosted),
     })),
-    ...down.map(({ id, node, status }) => ({
+    ...down.map(({ id, uid, node, status }) => ({
       name: id,
+      uid,
       node,
       status,
       why: status === 'lost' ? 'it waits to be restored or ended' : `it was on ${node}, which is gone`,
     })),
-    ...unloaded.map(({ id, node, status }) => ({ name: id, node, status })),
-    ...resting.map(({ id, node, status, kind }) => ({ name: id, node, status, kind, isAtRest: true })),
+    ...unloaded.map(({ id, uid, node, status }) => ({ name: id, uid, node, status })),
+    ...resting.map(({ id, uid, node, status, kind, copies }) => ({ name: id, uid, node, status, kind, copies, isAtRest: true })),
   ]
   const reports = new Map(declared.map((report) => [report.name, report]))
 

@@ -10,7 +10,7 @@ import { callMigrate, findOrderTaker, statusOf } from '../control/running-node.j
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { warnOfLostCopies } from '../machines/copies-warning.js'
-import { migrationLines, reusedLines, roundLines, throttleLines } from '../migration-text.js'
+import { migrationLines, reusedLines, roundLines, throttleLines, whereText } from '../migration-text.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
@@ -181,15 +181,6 @@ async function watchRemote(
     if (migration !== undefined && !signal.aborted) onProgress(migration)
   }
   await node.caller.call('fleet-watch', {}, { signal, onEvent })
-}
-
-function whereText({ condition, isOff }: Pick<FleetMigrationReport, 'condition' | 'isOff'>): string {
-  if (isOff) return 'is off, and its disks are on'
-  return condition === undefined
-    ? 'runs on'
-    : ['paused', 'stopped'].includes(condition)
-      ? `is ${condition} on`
-      : `stands still (${condition}) on`
 }
 
 function printPrepared(report: FleetMigrationReport, output: Output): void {

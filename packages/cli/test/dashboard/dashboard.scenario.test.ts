@@ -12,7 +12,6 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { callNode } from '../../src/control/control-socket.ts'
 import type { FleetView } from '../../src/control/fleet-view.ts'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
-import { withFleet } from '../../src/dashboard/dashboard-state.ts'
 import { type ForegroundOptions, runForeground } from '../../src/node/foreground.ts'
 import { createOutput, type Output } from '../../src/output.ts'
 import { hasChromium, launchChromium } from '../chromium.ts'
@@ -110,7 +109,7 @@ test('a link logs in once, and the server answers only its own page', async () =
   expect((await ask('', {})).headers['content-security-policy']).toMatch(/^default-src 'none'; script-src 'self';/)
   expect(await status('/', {})).toBe(404)
   expect(await status('events', { cookie: 'dwcp=wrong' })).toBe(401)
-  expect(await status('migrate', { origin }, move)).toBe(401)
+  expect(await status('v1/fleet-migrate', { origin }, move)).toBe(401)
   expect(await status('login', { origin }, { token: 'wrong' })).toBe(401)
   const [cookie = '', ...attributes] = (await ask('login', { origin }, login)).headers['set-cookie']?.[0]?.split('; ') ?? []
   expect(attributes).toEqual([`Path=${pathname}`, 'HttpOnly', 'SameSite=Strict'])
@@ -119,11 +118,11 @@ test('a link logs in once, and the server answers only its own page', async () =
 
   expect(await status('events', { cookie })).toBe(200)
   expect(await status('events', { cookie, host: 'other.example' })).toBe(403)
-  expect(await status('migrate', { cookie }, move)).toBe(403)
-  expect(await status('migrate', { cookie, origin: 'http://127.0.0.1:1' }, move)).toBe(403)
-  for (const body of [null, { to: 1 }, { ...move, padding: 'x'.repeat(4096) }])
-    expect(await status('migrate', { cookie, origin }, body)).toBe(400)
-  expect(await status('migrate', { cookie, origin }, move)).toBe(502)
+  expect(await status('v1/fleet-migrate', { cookie }, move)).toBe(403)
+  expect(await status('v1/fleet-migrate', { cookie, origin: 'http://127.0.0.1:1' }, move)).toBe(403)
+  expect(await status('v1/fleet-migrate', { cookie, origin }, [move])).toBe(400)
+  expect(await status('v1/fleet-migrate', { cookie, origin }, { ...move, padding: 'x'.repeat(4096) })).toBe(413)
+  expect(await status('v1/fleet-migrate', { cookie, origin }, move)).toBe(404)
   expect(await status('v1/flags', { origin }, {})).toBe(401)
   expect(await status('v1/flags', { cookie, origin }, {})).toBe(200)
   for (const name of ['spec.apply', 'strict/spec.apply', 'kv.delete', 'run', 'token.create'])
@@ -134,16 +133,6 @@ test('a link logs in once, and the server answers only its own page', async () =
 test('the command needs a node, and consent to listen beyond loopback', async () => {
   expect((await run('dashboard', '--dir', home)).stderr).toContain('ERR_CLI_NO_NODE')
   expect((await run('dashboard', '--dir', home, '--listen', '0.0.0.0:0')).stderr).toContain('--plaintext trusted-network')
-})
-
-test('a migration is noted once, whether it was given up or its workload was briefly listed nowhere', () => {
-  const ids = ['a', 'b']
-  const moving = viewOf(ids, { migration: { to: 'b' } })
-  const arrived = viewOf(ids, { node: 'b', from: 'a', epoch: 2 })
-  const noted = (...views: FleetView[]) => views.reduce(withFleet, { fleet: moving, isNodeLost: false, migrations: [] }).migrations
-  expect(noted(viewOf(ids, {}))).toMatchObject([{ to: 'b', hasMoved: false }])
-  expect(noted(viewOf(ids, {}), viewOf(ids), arrived, arrived)).toMatchObject([{ from: 'a', to: 'b', hasMoved: true }])
-  expect(noted(viewOf(['a']), arrived)).toEqual([])
 })
 
 describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
@@ -164,7 +153,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     // A call to the API fails when the test ends the node.
     page.on(
       'console',
-      (message) => message.type() === 'error' && !message.location().url.endsWith('/v1/flags') && faults.push(message.text()),
+      (message) => message.type() === 'error' && !message.location().url.match(/\/v1\/(flags|jobs.list)$/) && faults.push(message.text()),
     )
     page.on('pageerror', (error) => faults.push(error.message))
     const dashboard = await startDashboard('a')
@@ -187,21 +176,25 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
       await page.keyboard.press('Tab')
     await page.keyboard.press('Enter')
     await see('select:focus', 'auto')
-    for (const key of ['Tab', 'Space', 'Tab', 'Enter']) await page.keyboard.press(key)
+    for (const key of ['Tab', 'Space', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key)
     // On a busy machine b may be suspect for a moment, and then gets nothing.
     await expect
       .poll(async () => {
         const text = await page.getByRole('status').innerText()
-        if (text.includes('suspect')) await page.keyboard.press('Enter')
+        if (text.includes('suspect')) {
+          await page.keyboard.press('Escape')
+          await page.getByLabel('Move chain').click()
+          await page.locator('.primary').click()
+        }
         return text
       }, WAIT)
-      .toContain('now runs')
-    await see('dialog', /chain now runs on b.*Why there: \w+/)
+      .toContain('runs on')
+    await see('dialog', /chain runs on b.*Why there: \w+/)
     await page.keyboard.press('Escape')
     await see('tr:has(:focus)', 'chain')
     await page.goBack()
     await see('[role=option]', 'b, alive, 1 workload')
-    await see('[role=log]', 'moved chain a → b')
+    await see('[aria-label="Jobs of a"]', 'move chain a → b succeeded')
     await see('[aria-label=Links]:has(canvas) tr', /→.*\d [mµ]?s/)
 
     await a.end()
@@ -273,11 +266,14 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     await using _socket = await openControlSocket(home, {
       fleet: async () => view,
       'fleet-watch': async () => undefined,
+      'jobs.list': async () => ({
+        jobs: [{ id: '1', kind: 'move', state: 'running', node: 'node-0', workload: 'w', args: {}, startedMs: 0 }],
+      }),
       'fleet-migrate': ({ to }) => Promise.reject(new Error(`${String(to)} is full`)),
     })
     await page.goto((await startDashboard('.')).url)
     await page.getByRole('link', { name: 'All 100 nodes' }).click()
-    await see('main:has(.picture .migration) [role=log]', 'round 2, 2 KiB arrived')
+    await see('main:has(.picture .migration) .timeline', 'round 2, 2 KiB arrived')
     const discs: { x: number; y: number; width: number }[] = await page
       .locator('.disc')
       .evaluateAll((all) => all.map((disc) => disc.getBoundingClientRect().toJSON()))

@@ -6,11 +6,10 @@ import { openControlSocket } from '@dwcp/base'
 import { startControl } from '@dwcp/control'
 import { startNode } from '@dwcp/core'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { runDashboard } from '../../src/dashboard/dashboard.ts'
-import { createOutput } from '../../src/output.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium, launchChromium } from '../chromium.ts'
 import { run } from '../command-line.ts'
+import { openDashboard } from './open-dashboard.ts'
 
 const WAIT = { timeout: 90_000 }
 
@@ -25,22 +24,10 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
   }, WAIT.timeout)
 
   async function open(directory: string, isReadOnly = false): Promise<void> {
-    const url = Promise.withResolvers<string>()
-    const stop = new AbortController()
-    const output = createOutput({ json: true, screen: { write: (line: string) => url.resolve(JSON.parse(line).url) }, env: {} })
-    const listen = { host: '127.0.0.1', port: 0 }
-    const ended = runDashboard({ directories: [directory], listen, trustsNetwork: false, isReadOnly, output, signal: stop.signal })
-    const faults: string[] = []
-    onTestFinished(async () => {
-      stop.abort()
-      await ended
-      expect(faults).toEqual([])
-    })
     await page?.close()
     page = await browser.newPage()
     page.setDefaultTimeout(WAIT.timeout)
-    page.on('pageerror', (error) => faults.push(error.message))
-    await page.goto(await url.promise)
+    await openDashboard(page, directory, isReadOnly)
   }
   const see = (selector: string, hasText: string | RegExp) => page.locator(selector, { hasText }).first().waitFor()
   const post = (name: string, args: object): Promise<string> =>
@@ -109,7 +96,18 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
     await see('[aria-label=History]', 'Revision 2')
     await see('[aria-label=Logs]', 'need the role deployer')
     expect(await page.locator('main button').count()).toBe(0)
-    for (const name of ['stop', 'end', 'logs.read', 'spec.retry', 'strict/spec.delete'])
+    for (const name of [
+      'stop',
+      'end',
+      'drain',
+      'undrain',
+      'jobs.cancel',
+      'snapshot.take',
+      'snapshot.restore',
+      'logs.read',
+      'spec.retry',
+      'strict/spec.delete',
+    ])
       expect(await post(name, { workload: 'shop/cart', name: 'shop/cart' }), name).toContain('ERR_CORE_DENIED')
 
     await open(directory)

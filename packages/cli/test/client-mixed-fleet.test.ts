@@ -1,11 +1,15 @@
 // The typed client in a group with a node of the last release. `npm run test:released` runs this.
+import { join } from 'node:path'
 import { manage } from '@dwcp/core/manage'
-import { expect, test } from 'vitest'
+import { createApiClient } from '@dwcp/gateway/client'
+import { buildProgram } from '@dwcp/program'
+import { reservePort } from '@dwcp/sim'
+import { expect, test, vi } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
 const WAIT = { timeout: 60_000 }
-const { directoryOf, groupOf } = twoBuilds(RELEASED)
+const { directoryOf, groupOf, start } = twoBuilds(RELEASED)
 
 test.skipIf(RELEASED === '')('it works through a released node, and each node drains the other', { timeout: 180_000 }, async () => {
   const group = groupOf(['new', 'old'])
@@ -51,4 +55,19 @@ test.skipIf(RELEASED === '')('it works through a released node, and each node dr
   await expect.poll(draining, WAIT).toEqual([])
   await released.nodes.get('new').drain()
   await expect.poll(draining, WAIT).toEqual(['new'])
+})
+
+test.skipIf(RELEASED === '')('the API of a released node takes a class in one piece, and gives its log', { timeout: 180_000 }, async () => {
+  const port = await reservePort()
+  await start('released', 'old', ['node', '--group', 'old', '--api', `127.0.0.1:${port}`])
+  const { token } = await vi.waitFor(() => manage({ dir: directoryOf('old') }).call('token.create', { name: 't', role: 'admin' }), WAIT)
+  const client = createApiClient(`http://127.0.0.1:${port}`, { token })
+  await vi.waitFor(() => client.call('status', {}), WAIT)
+  const module = await buildProgram(join(import.meta.dirname, '../../gateway/test/room.ts'))
+  await client.call('run', { id: 'room', module: Buffer.from(module).toString('base64') })
+  await client.invoke('room', 'log', ['hello', 1])
+  const firstOf = (name: string, args: object): Promise<unknown> =>
+    client.call(name, args, { onEvent: (event) => Promise.reject(event) }).catch((thrown: unknown) => thrown)
+  expect(await firstOf('logs.read', { workload: 'room', follow: true })).toMatchObject({ line: { text: 'hello' } })
+  expect(await firstOf('state.watch', { map: 'm' })).toEqual({ event: 'watching' })
 })

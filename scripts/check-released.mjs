@@ -29,6 +29,9 @@ const GENERIC_EXPORTS = new Map([
  */
 const withLaterStatuses = (text) => text.replace(/(?<=const WORKLOAD_STATUSES: readonly \[)(?!\s*"lost")/, '"lost",')
 
+/** `Kv` has private members, so a program can only pass on one of today's. The comparison drops those, and would miss its later methods. */
+const withLaterMethods = (text) => text.replace(/(?<=declare class Kv implements AsyncDisposable \{)/, ' renewLock: any; releaseLock: any;')
+
 const [flag, commit] = process.argv.slice(2)
 if (flag === '--write') writeReleased(OPTIONS, commit)
 else for (const release of releases()) check(release)
@@ -46,7 +49,7 @@ function isPassedOn(specifier, from) {
 function check(release) {
   const place = join(root, 'released')
   const { files, entries: then } = readReleased(release, place)
-  for (const [file, text] of files) files.set(file, withLaterStatuses(text))
+  for (const [file, text] of files) files.set(file, withLaterMethods(withLaterStatuses(text)))
   const now = new Map(publishable().flatMap((one) => typedEntries(one).map(({ specifier, file }) => [specifier, file])))
   const faults = [...then.keys()].filter((specifier) => !now.has(specifier)).map((specifier) => `${specifier} can no longer be imported`)
   const checks = [...then.keys()]

@@ -8,8 +8,15 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
  * it does by default.
  *
  * @param isWatching - The command only prints changes, so it is also interrupted when its output is no longer read, as after `| head -1`.
+ * @param ordersJob - SIGHUP then ends only the process, so that a job outlasts the terminal that has ordered it.
  */
-export function listenForInterruption({ isWatching }: { readonly isWatching?: boolean } = {}): AbortSignal & Disposable {
+export function listenForInterruption({
+  isWatching,
+  ordersJob,
+}: {
+  readonly isWatching?: boolean
+  readonly ordersJob?: boolean
+} = {}): AbortSignal & Disposable {
   const controller = new AbortController()
   const stopListening = (): void => {
     for (const name of SIGNALS) process.off(name, interrupt)
@@ -20,7 +27,7 @@ export function listenForInterruption({ isWatching }: { readonly isWatching?: bo
     controller.abort(cliError('ERR_CLI_INTERRUPTED', `interrupted by ${name}`))
   }
   const loseReader = (): void => interrupt('SIGPIPE')
-  for (const name of SIGNALS) process.on(name, interrupt)
+  for (const name of SIGNALS) if (name !== 'SIGHUP' || !ordersJob) process.on(name, interrupt)
   if (isWatching) process.stdout.on('error', loseReader)
   return Object.assign(controller.signal, disposable(stopListening))
 }

@@ -159,5 +159,5 @@ export async function callMigrate(
   const onEvent = (event: object): void => {
     if (hasFields<MigrationProgress>(event, 'phase', 'round', 'roundRawBytes')) onProgress(event)
   }
-  return answerWith<NodeMigrationReport>(await caller.call('migrate', args, { signal, onEvent }), 'rounds', 'totalMs', 'wireBytes')
+  return answerWith<NodeMigrationReport>(await caller.call('migrate', args, { signal, onEvent }), 'totalMs', 'wireBytes')
 }

@@ -200,7 +200,7 @@ const call = (taker: ReachedNode, operation: string, args: Record<string, unknow
   taker.caller.call(operation, args).catch(explainOldNode('snapshot', taker))
 
 async function callLong<Result extends Done>(taker: ReachedNode, output: Output, long: LongCall): Promise<Result> {
-  using signal = listenForInterruption()
+  using signal = listenForInterruption({ ordersJob: true })
   using display = await createProgressDisplay(output)
   display.begin(long.title)
   const onEvent = ({ readBytes }: Readonly<Record<string, unknown>>): void => display.amount(Number(readBytes), undefined)

@@ -44,7 +44,7 @@ export function addDrainCommand(program: Command): void {
     .conflicts('undo')
     .jsonLines()
     .action(async ({ dir, prepare, timeout, toUntrusted, undo }: DrainFlags, { output }: Command) => {
-      using signal = listenForInterruption()
+      using signal = listenForInterruption({ ordersJob: true })
       using node = await findOnlyNode(dir, 'which one to drain')
       const { caller } = node
       if (undo) {

@@ -55,7 +55,7 @@ export function addMoveCommands(program: Command): void {
     .option('--connect <uri>', 'the libvirt of the target, such as qemu+ssh://b/system')
     .json('print one JSON object on each line; the last one is the report')
     .action(async (words: readonly string[], { libvirt: domain, connect, ...flags }: MigrateFlags, { output }: Command) => {
-      using signal = listenForInterruption()
+      using signal = listenForInterruption({ ordersJob: domain === undefined })
       if (domain !== undefined && connect !== undefined) {
         if (flags.dir.some(isApi)) throw usageError('--libvirt runs virsh beside the node, so it cannot go with --api')
         const { migrateDomain } = await import('./migrate-domain.js')
@@ -143,6 +143,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     // Only that operation goes on to the peers that a spec allows.
     if (report === undefined) return await migrateByName()
     display.end()
+    if (report.isUnmeasured) return printRemote(report, output)
     output.line(
       `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(report.to)} (epoch ${report.epoch}, digest verified: ${report.digest})`,
     )
@@ -197,6 +198,8 @@ function printRemote(report: FleetMigrationReport, output: Output): void {
   output.line(
     `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(to)}${HAS_SCHEME.test(to) ? '' : ` (epoch ${epoch})`}`,
   )
+  if (report.isUnmeasured)
+    return output.tell(`  it came from ${from}, which has died before it could report`, { event: 'migrated', ...report })
   if (placement) output.line(`  ${placement.reason}`)
   output.line(
     `  it came from ${from} in ${formatDuration(totalMs)}${report.isOff ? '' : `, and stood still for ${formatDuration(pausedMs)}`}`,

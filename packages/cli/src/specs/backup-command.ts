@@ -167,7 +167,7 @@ async function confirmRestore({ workload, yes }: BackupFlags): Promise<void> {
 
 export function callWithPlace(operation: string, flags: BackupFlags, print: (answer: unknown, output: Output) => void): Promise<void> {
   return withControl(flags, async (_control, output, caller) => {
-    using signal = listenForInterruption()
+    using signal = listenForInterruption({ ordersJob: true })
     const variables = Object.entries(process.env).filter(([name]) => FOR_RESTIC.test(name))
     // The node has another working directory, and a node from afar must get no secret.
     const environment = Object.fromEntries(variables.map(([name, value = '']) => [name, name.endsWith('_FILE') ? resolve(value) : value]))

@@ -59,7 +59,7 @@ async function move(fleet: FleetClient, name: string, target: string, order: Opt
   const { signal } = order
   const machine = fleet.machines.get(name)
   // A move that was cancelled may still be ending.
-  const status = await machine.waitFor(['running', 'degraded', 'paused', 'stopped', 'ended'], { signal, timeoutMs: 120_000 })
+  const status = await machine.waitFor(['running', 'sleeping', 'degraded', 'paused', 'stopped', 'ended'], { signal, timeoutMs: 120_000 })
   if (status === 'ended') return console.log(`${name} exists no more`)
   try {
     const { to, pausedMs, isUnmeasured } = await machine.migrate(target, { ...order, exceedDowntime: true, onProgress: progressOf(name) })

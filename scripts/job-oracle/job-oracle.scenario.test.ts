@@ -65,7 +65,10 @@ class Outcomes {
       for (const { to, workload } of moves ?? [])
         expect(take(job, workload, to), `nothing has arrived for ${JSON.stringify(job)}`).toBe(true)
     }
-    for (const job of jobs.filter(({ kind, state }) => state === 'interrupted' || (kind === 'drain' && state === 'cancelled')))
+    // A move that fails as lost says that its target has taken the workload over, and has died with it.
+    const mayHaveMoved = ({ error, kind, state }: FleetJob): boolean =>
+      state === 'interrupted' || error?.code === 'ERR_MIGRATION_LOST' || (kind === 'drain' && state === 'cancelled')
+    for (const job of jobs.filter(mayHaveMoved))
       for (const workload of job.kind === 'drain' ? Object.keys(PROGRAMS) : [job.workload]) take(job, workload)
     const about = (step: Step) => ({ step, jobs: jobs.filter((job) => isDuring(job, step.atMs)) })
     expect([...arrivals].map(about), 'a workload has moved, and no job says so').toEqual([])
@@ -166,7 +169,7 @@ test.runIf(existsSync(NGINX) || process.env['CI'] === 'true')(
         }
       }
       const durable = ['db', 'mail', 'queue'].map((id) =>
-        expect.objectContaining({ id, status: expect.stringMatching(/running|degraded/) }),
+        expect.objectContaining({ id, status: expect.stringMatching(/running|sleeping|degraded/) }),
       )
       await expect.poll(() => fleet.workloads.list(), WAIT).toEqual(expect.arrayContaining(durable))
     } finally {
@@ -209,6 +212,16 @@ test('without a group, other nodes tell the true end of a move whose source was 
       state === 'failed' ? 1 : 0,
       expect.stringMatching(`${id} +move +${name} +east +${state}`),
     ])
+  }
+  for (const [name, state] of [
+    ['SIGHUP', 'succeeded'],
+    ['SIGINT', 'cancelled'],
+  ] as const) {
+    await east.programs.create({ name, program: 'kv', on: 'east' })
+    const { child, ended } = stage.command('east', 'migrate', name, '--to', 'west', '--exceed-downtime')
+    stage.once('step', () => child.kill(name))
+    await ended
+    await expect.poll(() => north.jobs.list({ workload: name }), WAIT).toMatchObject([{ state }])
   }
   const listed = stage.command('west', 'jobs', '--kind', 'move')
   expect([await listed.ended, listed.printed]).toEqual([

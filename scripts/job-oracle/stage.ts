@@ -25,7 +25,7 @@ export interface Step {
   readonly atMs: number
 }
 
-export interface Run {
+interface Run {
   readonly child: ChildProcess
   readonly ended: Promise<unknown>
   printed: string

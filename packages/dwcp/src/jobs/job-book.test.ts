@@ -42,9 +42,9 @@ test('nodes choose the same record, in whichever order they hear of them, and no
     job('one'),
     job('one', { revision: 1 }),
     ended('interrupted', 0),
+    ended('succeeded', 3),
     ended('cancelled', 2),
     ended('failed', 1),
-    ended('succeeded', 3),
   ]
   for (const [at, later] of rising.entries())
     for (const pair of rising.slice(0, at).flatMap((earlier) => [

@@ -191,12 +191,12 @@ const isOwnWord = ({ author, record }: Word): boolean => author === record.node
 const timeOf = ({ endedMs, startedMs }: JobRecord): number => endedMs ?? startedMs
 
 /**
- * A success counts first, and then the later start: a node may have died with a job that nobody had heard of, whose key has then started
+ * Of two starts, a success counts first, and then the later one: a node may have died with a job that nobody had heard of, whose key has then started
  * another. Of one start, a proven end counts before an interruption, and otherwise the first end.
  */
 function replaces(next: JobRecord, known: JobRecord): boolean {
   const rankOf = ({ endedMs = 0, node, revision = 0, startedMs, state }: JobRecord, other: JobRecord): readonly number[] => [
-    Number(state === 'succeeded'),
+    Number(state === 'succeeded' && startedMs !== other.startedMs),
     startedMs,
     Number(node > other.node),
     state === 'running' ? 0 : state === 'interrupted' ? 1 : 2,

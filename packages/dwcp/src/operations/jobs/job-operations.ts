@@ -139,13 +139,14 @@ export const JOB_PEER_OPERATIONS: Operations = {
   }),
 
   'job.witness': operation({
-    summary: 'Tells this node of a move to it. The answer shows the caller if another node has ended that job.',
+    summary: 'Tells this node of a move to it, and of its success. The answer shows the caller if another node has ended that job.',
     right: 'deploy',
     args: About,
     result: Records,
     async handle({ record }, context) {
-      hear(record, context)
-      return known(record.id, context).filter(({ node }) => node === context.principal?.nodeId)
+      const [former] = known(record.id, context)
+      if (former?.state !== 'failed' || former.startedMs !== record.startedMs) hear(record, context)
+      return known(record.id, context).filter(({ node, state }) => node === context.principal?.nodeId && state !== record.state)
     },
   }),
 

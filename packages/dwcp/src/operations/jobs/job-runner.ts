@@ -261,7 +261,13 @@ export class JobRunner {
     const cancel = (reason: unknown): void => void (isOver || abort.abort(reason))
     const end = async (outcome: JobOutcome): Promise<void> => {
       isOver = true
-      if (outcome.state === 'succeeded' || jobs.get(ticket.id)?.state === 'running') await jobs.end(record, outcome)
+      const ended = { ...record, ...outcome, endedMs: clock.nowMs() }
+      const isSuccess = outcome.state === 'succeeded'
+      const witness = isSuccess ? record.facts?.witness : undefined
+      // A source that was frozen takes a failover to its target for its own move. The witness knows better, unless it is gone.
+      if (witness !== undefined) await this.search.ask(witness, { kind: 'job.witness', record: ended }).catch(() => undefined)
+      const { state } = jobs.get(ticket.id) ?? record
+      if (state === 'running' || (isSuccess && state === 'interrupted')) await jobs.write(ended)
     }
     const run = async (): Promise<unknown> => {
       await jobs.write(record)
@@ -269,6 +275,8 @@ export class JobRunner {
         signal.throwIfAborted()
         const result = await work({ ...context, signal, emit, send: async (event) => emit(event), isFollowed: true, note })
         await end({ state: 'succeeded', ...(isRecord(result) && { result }) })
+        const overruled = jobs.get(ticket.id)
+        if (overruled?.state === 'failed') throw errorOf(overruled)
         return result
       } catch (error) {
         // What a closing node has broken off is settled as if it had died.

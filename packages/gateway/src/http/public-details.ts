@@ -4,7 +4,7 @@ import { DwcpError, isDwcpError } from '@dwcp/interface'
 
 /** These hold only names and codes. */
 const NAMES = [
-  ...'workload workloads machine node to from owner peer leader cluster kind status'.split(' '),
+  ...'workload workloads uid machine node to from owner peer leader cluster kind status'.split(' '),
   ...'peerCode causeCode right operation argument scheme limit what migration'.split(' '),
 ]
 /** These hold words, or sentences that may repeat another error. */

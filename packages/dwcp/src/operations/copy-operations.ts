@@ -12,6 +12,8 @@ import { describeDisks, unprovenOf } from './disk-copies.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Count, ReadProgress, Text } from './entry/schemas.js'
 
+type Asker = Pick<OperationContext, 'fleet' | 'node' | 'runtime' | 'signal'>
+
 /** So many copies or findings, with reasons of this length, fit into a message. */
 const PAGE_ITEMS = 64
 const REASON_CHARACTERS = 400
@@ -158,7 +160,7 @@ const shortened = <Item extends { readonly reason?: string | undefined }>(item: 
   item.reason === undefined ? item : { ...item, reason: item.reason.slice(0, REASON_CHARACTERS) }
 
 /** @param after - Without it, only the progress is given. */
-function pageHere(workload: WorkloadId | undefined, after: string | undefined, { runtime }: OperationContext): v.InferOutput<typeof Page> {
+function pageHere(workload: WorkloadId | undefined, after: string | undefined, { runtime }: Asker): v.InferOutput<typeof Page> {
   const checks = runtime.durable.current?.checks
   const copies = after === undefined ? [] : (checks?.list(workload) ?? []).filter((copy) => copy.workload > after)
   return { copies: copies.slice(0, PAGE_ITEMS).map(shortened), orderedBytes: checks?.orderedBytes ?? 0 }
@@ -173,13 +175,13 @@ async function verifyHere(workload: WorkloadId | undefined, { runtime, signal }:
     .map(shortened)
 }
 
-async function pageOn(node: NodeId, workload: WorkloadId | undefined, after: string | undefined, context: OperationContext) {
+async function pageOn(node: NodeId, workload: WorkloadId | undefined, after: string | undefined, context: Asker) {
   if (node === context.node.id) return pageHere(workload, after, context)
   return v.parse(Page, await context.fleet.calls.call(node, { kind: 'copies', ...withoutUndefined({ workload, after }) }, context.signal))
 }
 
 /** What one node says of its copy of a workload. */
-export async function copyOn(node: NodeId, workload: WorkloadId, context: OperationContext): Promise<CopyStatus | undefined> {
+export async function copyOn(node: NodeId, workload: WorkloadId, context: Asker): Promise<CopyStatus | undefined> {
   return (await pageOn(node, workload, '', context)).copies[0]
 }
 

@@ -10,6 +10,7 @@ import { isRevoked } from '../membership/revoked.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
 import { deriveStatus, statusInWords } from '../workloads/workload-status.js'
+import { copyOn } from './copy-operations.js'
 import type { OperationParts } from './entry/operation.js'
 import { StatusName, Text } from './entry/schemas.js'
 
@@ -22,6 +23,8 @@ const Group = v.object({
 
 /** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
 const PAIRS_LISTED_MAX = 16
+/** Why a failover waits is asked for so many workloads, and for so long. */
+const REPLICAS_ASKED = { workloads: 16, withinMs: 500 } as const
 /** How long a member that has just started waits for its control plane, which may know of lost workloads. */
 const RULES_MS = 1000
 
@@ -41,6 +44,8 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   const nodes = node.fleet.nodes()
   const running = node.fleet.workloads()
   const down = downWorkloads(parts, running, scope)
+  const waiting = scope === 'fleet' ? down.filter(({ isDurable }) => isDurable).slice(0, REPLICAS_ASKED.workloads) : []
+  const badReplicas = new Map(await Promise.all(waiting.map(async (one) => [one, await badReplicasOf(one, parts)] as const)))
   const missing = fleet.statuses.missing()
   const lost = [...fleet.statuses.lost(), ...missing].map((id) => {
     const grant = node.ownership.known(id)
@@ -62,7 +67,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
     ...linkProblems(node.fleet.unreachable().filter(({ from, to }) => inScope(from) || inScope(to))),
     ...lost.map((one) => lossProblem(one, parts)),
-    ...down.map(downProblem),
+    ...down.map((one) => downProblem(one, badReplicas.get(one))),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
     ...fleet.disks
       .problems()
@@ -177,8 +182,20 @@ function lossProblem({ id, node: owner, status }: DownWorkload, { context, node 
   return { kind: 'workload', workload: id, message: `${id} ${statusInWords(status)}: ${why}` }
 }
 
-function downProblem({ id, node, status }: DownWorkload): Problem {
-  return { kind: 'workload', node, workload: id, message: `${id} ${statusInWords(status)}: it was on ${node}, which is gone` }
+function downProblem({ id, node, status }: DownWorkload, badReplicas: readonly string[] = []): Problem {
+  const message = [`${id} ${statusInWords(status)}: it was on ${node}, which is gone`, ...badReplicas].join('; ')
+  return { kind: 'workload', node, workload: id, message }
+}
+
+/** Only an owner reports its replicas. Without one, they are asked why they do not take over. */
+async function badReplicasOf({ id }: DownWorkload, parts: OperationParts): Promise<readonly string[]> {
+  const { context, fleet, node } = parts
+  const keepers = (node.ownership.known(id)?.keepers ?? []).filter((one) => one === node.id || fleet.view.isAlive(one))
+  const ask = (keeper: NodeId) =>
+    unlessLate(context.clock, REPLICAS_ASKED.withinMs, copyOn(keeper, id, { ...parts, signal: context.closing }))
+  return (await Promise.all(keepers.map(ask))).flatMap((copy) =>
+    copy?.state === 'bad' ? [`its replica on ${copy.node} is bad, and cannot take over${copy.reason ? ` (${copy.reason})` : ''}`] : [],
+  )
 }
 
 function workloadProblems({ id, node, status, durable, migration, condition: guest }: FleetWorkload): readonly Problem[] {

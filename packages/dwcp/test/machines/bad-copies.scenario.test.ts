@@ -132,6 +132,26 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     expect((await settled()).owner).toBe(role === 'owner' ? keeper : owner)
   })
 
+  test('is not passed on by a write to another sector of its page', async () => {
+    const { a } = await openMachine()
+    await writeSynced(a, FRESH, '9M 4k')
+    await writeSynced(a, FRESH, `${(9 << 20) + 1024} 512`)
+    await rotFresh(a.disk)
+    await writeSynced(a, PATTERN, `${(9 << 20) + 512} 512`)
+    expect(await findings(a.node)).toEqual([expect.stringMatching(/^vm on a: (bad|differs)$/)])
+  })
+
+  test('is named as the reason why a failover waits', async () => {
+    const { a, named } = await openMachine()
+    const keeper = named((await whole(a))[0])
+    const third = named(keeper.node.id === 'b' ? 'c' : 'b')
+    await writeSynced(a, FRESH, '9M 4k')
+    await rotFresh(keptDisk(keeper))
+    await killHost(a)
+    const problems = async () => ((await third.node.operations.call('fleet', {})) as Health).problems.map(({ message }) => message).join()
+    await expect.poll(problems, { ...SOON, interval: 300 }).toContain(`which is gone; its replica on ${keeper.node.id} is bad`)
+  })
+
   test('is told by the checksums of the keeper after the node of the owner has restarted', async () => {
     const { a, named } = await openMachine()
     const keeper = named((await whole(a))[0])

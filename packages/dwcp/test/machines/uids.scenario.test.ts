@@ -92,9 +92,17 @@ test('where two fleets have become one, no order for a machine that is off reach
   await e.node.run(await loadWorkload('kv'), { id: 'store' })
   await e.node.migrate('store', f.node.address, { exceedDowntime: true })
   await acquainted(e.node, f.node)
+  const uidOfF = () => e.node.fleet.workloads().find(({ id, node }) => id === 'vm' && node === 'f')?.uid
+  await expect.poll(uidOfF, SOON).toBeDefined()
+  expect(await order(e, 'snapshot.take', { name: 'from-afar', uid: uidOfF() })).toMatchObject({ node: 'f' })
+  const { uid } = e.node.workloads().find(({ id }) => id === 'vm') ?? {}
+  for (const [name, args] of [['snapshot.delete'], ['snapshot.clone', { as: 'twin' }]] as const) {
+    await expect(order(e, name, { name: 'of-f', ...args })).rejects.toMatchObject(refusal('ambiguous'))
+    await expect(order(e, name, { name: 'of-f', uid, ...args })).rejects.toMatchObject(refusal('other-uid'))
+  }
   await stop(e)
   await expect.poll(() => e.node.fleet.workloads().map(({ id }) => id), SOON).toEqual(['store', 'vm'])
-  await expect(order(e, 'end')).rejects.toMatchObject(refusal('ambiguous'))
+  await expect(order(e, 'end')).rejects.toMatchObject(refusal('off'))
   expect(await stop(e)).toMatchObject({ node: 'e', outcome: 'was off' })
   await expect(order(e, 'snapshot.restore', { name: 'of-f' })).rejects.toMatchObject(refusal('other-machine'))
   await f.expectRunning()

@@ -51,7 +51,7 @@ export async function forwardOrHandle(
   const { workload } = expected
   const owner =
     context.runtime.table.has(workload) || forwarding.needsNoOwner?.(workload, context)
-      ? node.id
+      ? await hereOrNamesake(workload, { ...context, expected }, forwarding.isForOff)
       : ((await forwarding.inPlaceOfOwner?.(workload, context)) ??
         (await unlessAborted(signal, findOwner(workload, { ...context, expected }, forwarding.isForOff))))
   let result: unknown
@@ -82,6 +82,21 @@ function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: 
   throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, argument: given[0][0] } })
 }
 
+/** The node for an order whose name a workload of this node has: this one, unless the order expects a namesake on another. */
+export async function hereOrNamesake(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
+  const { expectedNode, uid } = context.expected ?? {}
+  if ((uid ?? expectedNode) === undefined) return context.node.id
+  return meantOf(await findNamesakes(workload, context), context, isForOff) ?? context.node.id
+}
+
+function meantOf(namesakes: readonly Namesake[], { expected, node }: OperationContext, isForOff: boolean): NodeId | undefined {
+  const { expectedNode, uid } = expected ?? {}
+  const isMeant = (one: Namesake): boolean =>
+    (uid ?? expectedNode) === undefined ? one.node === node.id : (uid ?? one.uid) === one.uid && (expectedNode ?? one.node) === one.node
+  const [meant, ...others] = namesakes.filter(isMeant)
+  return meant !== undefined && others.length === 0 && (isForOff || !meant.isOff) ? meant.node : undefined
+}
+
 /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
 export async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
   const { disks, names, view } = context.fleet
@@ -89,13 +104,10 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
     new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, reason, ...(known && { status: known.status }) } })
   const namesakes = await findNamesakes(workload, context)
   if (namesakes.length > 1) {
-    const { expectedNode, uid } = context.expected ?? {}
-    const isMeant = (one: Namesake): boolean =>
-      (uid ?? expectedNode) === undefined
-        ? one.node === context.node.id
-        : (uid ?? one.uid) === one.uid && (expectedNode ?? one.node) === one.node
-    const [meant, ...others] = namesakes.filter(isMeant)
-    if (meant !== undefined && others.length === 0 && (isForOff || !meant.isOff)) return meant.node
+    const meant = meantOf(namesakes, context, isForOff)
+    if (meant !== undefined) return meant
+    const offOn = meantOf(namesakes, context, true)
+    if (offOn !== undefined) throw unknown('off', `${workload} on ${offOn} is off, and its namesake is not meant. Start it first`)
     const nodes = namesakes.map(({ isOff, node }) => (isOff ? `${node}, where it is off,` : node)).join(' and ')
     throw unknown('ambiguous', `${nodes} each have a workload named ${workload}: run the command on the right one, or name its uid`)
   }

@@ -5,7 +5,7 @@ import type { CopyFinding } from '../../../durable/copy-types.js'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
 import type { JobKind, JobOutcome, JobRecord } from '../../../jobs/job-types.js'
 import { isRevoked } from '../../../membership/revoked.js'
-import { findOwner } from '../../../operations/entry/forwarding.js'
+import { findOwner, hereOrNamesake } from '../../../operations/entry/forwarding.js'
 import {
   DEPLOY,
   type JobRules,
@@ -141,7 +141,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     result: v.object({ node: Text, isRunning: v.boolean(), notes: Notes }),
     events: ReadProgress,
     async handle({ as, name, on, ports, workload }, context) {
-      const snapshot = name === undefined ? undefined : await findSnapshot({ workload, name, on }, context)
+      const snapshot = name === undefined ? undefined : await findExpected({ workload, name, on }, context)
       if (snapshot?.isOfFormerDisks && on === undefined && context.fleet.disks.heardOf(workload).newest.length > 0)
         throw snapshotError(
           workload,
@@ -168,10 +168,9 @@ function onMachine(name: `snapshot.${string}`, kind: JobKind): JobRules<{ readon
   return {
     kind,
     async route(args, context, { here, there }) {
-      const { node, principal, runtime } = context
+      const { node, principal } = context
       const { workload } = args
-      const isHere = runtime.table.has(workload)
-      const home = isHere ? node.id : await findOwner(workload, context, true).catch(() => node.id)
+      const home = await findHome(workload, { ...context, expected: args }).catch(() => node.id)
       if (home === node.id || !runnerOf(context).search.takesJobs(home)) return here(async (own) => SNAPSHOT_JOBS[name]?.handle(args, own))
       return there(home, { ...withoutUndefined({ ...args, onBehalfOf: principal }), workload, kind: name })
     },
@@ -297,7 +296,9 @@ async function take(
     if (!isDwcpError(cause) || context.signal.aborted || cause.code === 'ERR_CORE_NO_ANSWER') throw cause
     throw new DwcpError(cause.code, `no snapshot of ${workload} was taken: ${cause.message}`, { cause, details: { workload, node } })
   })
-  return { ...listed({ ...(await findSnapshot({ workload, name, on: node }, context)), isOfFormerDisks: false }), notes }
+  // It is too late for a cancellation.
+  const taken = await findSnapshot({ workload, name, on: node }, { ...context, signal: context.context.closing })
+  return { ...listed({ ...taken, isOfFormerDisks: false }), notes }
 }
 
 async function planRestore(
@@ -323,15 +324,21 @@ async function planRestore(
 /** The `uid` of an order is that of the snapshot's machine, which may be gone. */
 async function findExpected(args: v.InferOutput<typeof Chosen>, context: OperationContext): Promise<PlacedSnapshot> {
   const snapshot = await findSnapshot(args, context)
-  const machine = context.fleet.disks.heardOf(args.workload).newest.find((one) => isOfMachine(snapshot, one))
+  const { newest } = context.fleet.disks.heardOf(args.workload)
+  const machine = newest.find((one) => isOfMachine(snapshot, one))
   requireExpected(context.expected, { node: machine?.node, uid: uidOfDisks(machine ?? snapshot) })
-  return snapshot
+  const isMeant = (args.on ?? context.expected) !== undefined || machine === undefined || machine.node === context.node.id
+  if (isMeant || newest.every((one) => isOfMachine(snapshot, one))) return snapshot
+  const why = `several machines are named ${args.workload}, and ${snapshotInWords(snapshot)} is of the one on ${machine.node}`
+  throw snapshotError(args.workload, 'ambiguous', `${why}: name its uid, or add --on ${snapshot.node}`)
 }
+
+const findHome = (workload: WorkloadId, context: OperationContext): Promise<NodeId> =>
+  (context.runtime.table.has(workload) ? hereOrNamesake : findOwner)(workload, context, true)
 
 /** The newest disks of a machine that is on or off. */
 async function findMachine(workload: WorkloadId, context: OperationContext): Promise<NodeDisks> {
-  const isHere = context.runtime.table.has(workload)
-  const node = isHere ? context.node.id : await findOwner(workload, context, true)
+  const node = await findHome(workload, context)
   const { all } = await context.fleet.disks.survey(workload)
   const disks = all.find((one) => one.node === node && one.kind === MACHINE_KIND && (one.sizeBytes > 0 || one.isIncomplete))
   if (disks !== undefined) requireExpected(context.expected, { node, uid: uidOfDisks(disks) })

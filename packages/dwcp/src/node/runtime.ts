@@ -1,11 +1,12 @@
 import { join } from 'node:path'
-import { Owned, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, Owned, withoutUndefined } from '@dwcp/base'
 import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
 import {
   type Clock,
   DwcpError,
   type HostedWorkload,
   type LinkId,
+  LOST_WITH_PROCESS,
   type Logger,
   type NodeId,
   type OwnershipLedger,
@@ -163,7 +164,12 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     if (!isCopyLost && grant.ended === undefined) return
     const uid = group ? undefined : uids.own(workload, grant.epoch)
     const loss = isCopyLost ? lossOf(grant, `${workload} is ${LOST_IN_WORDS}`, uid) : lossIn(grant, uid)
-    if (loss !== undefined) context.jobs.noteIncident(loss)
+    if (loss === undefined) return
+    if (grant.ended !== LOST_WITH_PROCESS) return context.jobs.noteIncident(loss)
+    // A machine boots again from its disks. Disks that cannot be read are a problem of the node, and no proof of a loss.
+    Promise.all(kinds.drivers.map(async ({ disks }) => disks?.find(workload)))
+      .then((found) => found.some((one) => one && one.standing !== 'copy' && one.sizeBytes > 0) || context.jobs.noteIncident(loss))
+      .catch(() => undefined)
   }
   const { codec, rateOf, usesPipe } = await openCodec(context)
   const baselines: Runtime['codec'] = {
@@ -394,6 +400,21 @@ function settleFormerRun(
   }
   const hasCopy = (workload: WorkloadId): boolean => migrator.phase(workload) !== undefined
   const copies = own(openPausedCopies(network.transport, hasCopy))
+  // A source that has restarted has forgotten its moves, which would hold their names here until they time out.
+  const cancelIfForgotten = async (workload: WorkloadId, from: NodeId): Promise<void> => {
+    const arrival = migrator.arrival(workload)
+    using over = new LinkedAbort(closing)
+    void arrival?.then(() => over.abort())
+    if (await copies.isKept(from, workload, over.signal)) return
+    // This brings a grant that the group has given already, after which the arrival is not cancelled.
+    await ownership.current(workload)
+    if (migrator.arrival(workload) === arrival)
+      migrator.cancelArrivals(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} no longer sends it`), { workload, from })
+  }
+  network.greetings.follow((peer) => {
+    // Best effort: the arrival also ends when nothing has come for a while.
+    for (const workload of migrator.arriving(peer)) cancelIfForgotten(workload, peer).catch(() => undefined)
+  })
   crashRecovery?.settle(copies, async (workload) => {
     if (!adopting.has(workload)) return false
     await adopting.get(workload)

@@ -68,8 +68,10 @@ export class IncomingMigrations {
     this.#uninformed = new UninformedSources(context)
   }
 
-  workloads(): readonly WorkloadId[] {
-    return [...this.#incoming.values()].flatMap(({ isStandby, workload }) => (isStandby ? [] : [workload]))
+  workloads(source?: NodeId): readonly WorkloadId[] {
+    return [...this.#incoming.values()].flatMap(({ from, isStandby, workload }) =>
+      isStandby || from !== (source ?? from) ? [] : [workload],
+    )
   }
 
   get isBusy(): boolean {

@@ -115,8 +115,8 @@ export interface Migrator extends AsyncDisposable {
   destination(workload: WorkloadId): NodeId | undefined
   /** Resolves when no outgoing migration of `workload` is in progress any more, whatever its result. */
   settled(workload: WorkloadId): Promise<void>
-  /** The workloads that are migrating to this node and do not run here yet. */
-  arriving(): readonly WorkloadId[]
+  /** The workloads that are migrating to this node, or only those `from` one node, and do not run here yet. */
+  arriving(from?: NodeId): readonly WorkloadId[]
   /** Whether a migration from or to this node is in progress, or is being prepared. */
   isBusy(): boolean
   /**
@@ -310,7 +310,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     phase: (workload) => outgoing.get(workload)?.phase,
     destination: (workload) => outgoing.get(workload)?.to,
     settled: async (workload) => void (await outgoing.get(workload)?.settled.catch(() => undefined)),
-    arriving: () => incoming.workloads(),
+    arriving: (from) => incoming.workloads(from),
     isBusy: () => outgoing.size > 0 || incoming.isBusy,
     arrival: (workload) => incoming.finished(workload),
     cancelArrivals: (reason, only) => incoming.cancel(reason, only),

@@ -109,6 +109,25 @@ test('one key is one job at all nodes, at the same time and afterwards, and no o
   await expect(other.jobs.get({ key: 'once' }).info()).rejects.toMatchObject({ code: 'ERR_CORE_UNKNOWN_JOB' })
 })
 
+test.each([
+  ['their own nodes', 0],
+  ['other nodes', 1],
+  ['one node', undefined],
+])('of different orders that bring one key to %s at the same time, only one is carried out', async (where, shift) => {
+  const names = nodes.map(({ id }) => `rival-${shift}-${id}`)
+  for (const [at, { id }] of nodes.entries()) await manage(a).programs.create({ name: names[at] as string, program: 'kv', on: id })
+  const move = (name: string, at: number) =>
+    manage(nodes[shift === undefined ? 0 : (at + shift) % 3] as DwcpNode)
+      .workloads.get(name)
+      .migrate('auto', { key: where, exceedDowntime: true })
+      .then(
+        () => 'moved',
+        ({ details }) => String(details.reason),
+      )
+  expect((await Promise.all(names.map(move))).toSorted()).toEqual(['moved', 'other-order', 'other-order'])
+  expect(nodes.filter((node, at) => node.workload(names[at] as string) === undefined)).toHaveLength(1)
+})
+
 test('a job goes on when its caller hangs up, and another node awaits it', async () => {
   const gate = await gated('left')
   const socket = await connectPrivately(join(home, 'a'))

@@ -146,7 +146,8 @@ type Request =
   | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
   | { readonly kind: 'records'; readonly workloads: readonly WorkloadId[]; readonly workload?: never }
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
-  | { readonly kind: 'job.find' | 'job.cancel'; readonly id?: string; readonly why?: string; readonly workload?: never }
+  | { readonly kind: 'job.find'; readonly id?: string; readonly isClaiming?: boolean; readonly workload?: never }
+  | { readonly kind: 'job.cancel'; readonly id: string; readonly why: string; readonly workload?: never }
   | { readonly kind: 'job.wait' | 'job.witness' | 'job.settle'; readonly record: JobRecord; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
   | {

@@ -26,6 +26,8 @@ const ARRIVAL_MS = 1000
 export class JobBook {
   /** Each record that has replaced another, or is new. */
   readonly changes: Broadcast<JobRecord> = new Broadcast()
+  /** The jobs that an earlier process of this node had not ended, as it has stored them. */
+  leftOver: readonly JobRecord[] = []
   readonly #parts: BookParts
   /** By the digests in their ids, as all of these maps. */
   readonly #records = new Map<string, JobRecord>()
@@ -48,6 +50,7 @@ export class JobBook {
       this.#take(record, author)
     for (const { author, bytes, record } of stored.toSorted((one, other) => timeOf(one.record) - timeOf(other.record)))
       if (author === self) this.#own.set(digestIn(record.id), { record, bytes })
+    this.leftOver = [...this.#own.values()].flatMap(({ record }) => (record.state === 'running' && record.node === self ? [record] : []))
     this.#store = { entries, state }
     for (const record of this.all()) this.#adopt(record)
     return entries.onChange(({ key, owner, value }) => {

@@ -99,12 +99,14 @@ export const JOB_OPERATIONS: Operations = {
 /** The calls with which nodes look after jobs together, by their names on the wire. Each is answered with records. */
 export const JOB_PEER_OPERATIONS: Operations = {
   'job.find': operation({
-    summary: 'Gives what this node knows of a job, or else its own jobs that run or have just ended.',
+    summary: 'Gives what this node knows of a job, or else its own jobs that run or have just ended. Null refuses the claim of a key.',
     right: 'deploy',
-    args: v.object({ id: v.optional(Name) }),
-    result: Records,
-    async handle({ id }, context) {
+    args: v.object({ id: v.optional(Name), isClaiming: v.optional(v.boolean()) }),
+    result: v.nullable(Records),
+    async handle({ id, isClaiming }, context) {
       const { clock, jobs } = context.context
+      const isClaim = isClaiming && id !== undefined && jobs.get(id) === undefined
+      if (isClaim && !runnerOf(context).search.yieldsTo(context.principal?.nodeId ?? '', id)) return null
       const isLatest = ({ endedMs, node }: JobRecord): boolean =>
         node === context.node.id && (endedMs === undefined || clock.nowMs() - endedMs < RECENT_MS)
       let length = 0

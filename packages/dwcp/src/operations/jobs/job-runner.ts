@@ -56,6 +56,7 @@ export class JobRunner {
     const { closing, jobs } = parts.context
     jobs.changes.follow((record) => record.state !== 'running' && this.#running.get(digestIn(record.id))?.cancel(errorOf(record)))
     const nobody = { signal: closing, isFollowed: false, emit: () => undefined }
+    for (const { id } of jobs.leftOver) void this.search.settle(id)
     // Only the end of this node makes that fail.
     for (const record of jobs.all()) if (this.#isLeftOver(record)) this.follow(record.id, nobody).catch(() => undefined)
   }
@@ -87,7 +88,8 @@ export class JobRunner {
       if (ticket.key !== undefined && jobs.get(ticket.id) === undefined) await this.search.survey(ticket.id)
       return jobs.get(ticket.id) !== undefined
     }
-    if (await isKnown()) return this.#resultOf(ticket, context, left)
+    const claim = ticket.key === undefined ? undefined : await this.search.claim(ticket.id, left)
+    if (claim === undefined && ticket.key !== undefined) return this.#resultOf(ticket, context, left)
     let isCarried = false
     const { here, there } = this.#carrier(ticket, context)
     const carry = (carried: Promise<unknown>): Promise<unknown> => {
@@ -95,7 +97,12 @@ export class JobRunner {
       return carried
     }
     try {
-      return await unlessAborted(left, begin({ here: (work) => carry(here(work)), there: (...call) => carry(there(...call)) }))
+      // The claim outlasts a caller that has left, as its order does.
+      const begun = Promise.try(begin, { here: (work) => carry(here(work)), there: (...call) => carry(there(...call)) })
+      return await unlessAborted(
+        left,
+        begun.finally(() => claim?.[Symbol.dispose]()),
+      )
     } catch (error) {
       // An earlier call with this key may have been slow, and have moved the workload meanwhile.
       if (isCarried || left.aborted || !(await isKnown())) throw error
@@ -116,6 +123,7 @@ export class JobRunner {
       const { emit, isFollowed, signal } = context
       try {
         await this.search.ask(node, { ...request, job: ticket }, signal, isFollowed ? emit : undefined)
+        if (this.#parts.context.jobs.get(ticket.id)?.digest !== ticket.digest) throw clash(ticket.key)
       } catch (error) {
         // The node may have died, or the cancellation been lost. Whoever has heard of the job then leads to its end.
         const mayRun = signal.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER') || isDwcpError(error, 'ERR_CORE_CLOSED')
@@ -138,7 +146,7 @@ export class JobRunner {
     }).here(work)
     const error = await outcome.then(() => undefined).catch((thrown: unknown) => thrown)
     const record = jobs.get(ticket.id)
-    if (record === undefined || record.digest !== ticket.digest) throw error
+    if (record === undefined || record.digest !== ticket.digest) throw error ?? clash(ticket.key)
     if (record.state === 'running') throw closing.aborted ? closing.reason : error
     return [record]
   }
@@ -161,6 +169,7 @@ export class JobRunner {
     }
     using waiting = new LinkedAbort(signal, left)
     const record = await this.follow(id, { ...context, signal: waiting.signal })
+    if (record.digest !== digest) throw clash(key)
     if (record.state === 'succeeded') return record.result ?? null
     throw errorOf(record, record.node === this.#parts.node.id ? {} : { node: record.node })
   }
@@ -267,7 +276,12 @@ export class JobRunner {
       // A source that was frozen takes a failover to its target for its own move. The witness knows better, unless it is gone.
       if (witness !== undefined) await this.search.ask(witness, { kind: 'job.witness', record: ended }).catch(() => undefined)
       const { state } = jobs.get(ticket.id) ?? record
-      if (state === 'running' || (isSuccess && state === 'interrupted')) await jobs.write(ended)
+      if (state === 'running' || (isSuccess && state === 'interrupted')) return jobs.write(ended)
+      if (state !== 'interrupted' || outcome.state === 'interrupted') return
+      // This node was only frozen or cut off, and may prove what the others could not. Otherwise their word stands.
+      const settled = this.entryOf(ticket.operation ?? '')?.job?.settle?.(record, this.#parts)
+      const proven = await settled?.catch(() => undefined)
+      if (proven !== undefined) await jobs.end(record, proven)
     }
     const run = async (): Promise<unknown> => {
       await jobs.write(record)
@@ -300,6 +314,12 @@ function outcomeOf(error: unknown, signal: AbortSignal): JobOutcome {
   const cancellation: unknown = signal.aborted ? signal.reason : isDwcpError(error, 'ERR_CORE_CANCELLED') && error
   if (cancellation === false) return { state: 'failed', error: told }
   return { state: 'cancelled', error: { code: 'ERR_CORE_CANCELLED', message: messageOf(cancellation).slice(0, MESSAGE_LENGTH_MAX) } }
+}
+
+/** Nodes that could not ask each other have started two jobs with one key, and the record of the other one counts. */
+function clash(key: string | undefined): DwcpError {
+  const message = `another order has started a job with the key "${key}" at the same time. This one may have been carried out too`
+  return new DwcpError('ERR_CORE_INTERRUPTED', message)
 }
 
 function errorOf({ error, id, state }: JobRecord, added: object = {}): DwcpError {

@@ -1,5 +1,5 @@
 // Finds the jobs of other nodes, and ends those whose node has died.
-import { LinkedAbort, unlessAborted, unlessLate } from '@dwcp/base'
+import { disposable, LinkedAbort, sleep, unlessAborted, unlessLate } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetRequest } from '../../fleet/fleet-messages.js'
@@ -15,7 +15,11 @@ const ASK_MS = 1000
 const STARTED_MS = 10_000
 /** How long a node that has restarted waits for the others, which may have ended its jobs meanwhile. */
 const REJOIN_MS = 3000
-const Records = v.array(JobRecordSchema)
+/** How long an order waits before it asks again for a key that another order has claimed. */
+const CLAIMED_MS = 50
+/** Null says that another order has claimed the key. */
+const Records = v.nullable(v.array(JobRecordSchema))
+type Answer = readonly JobRecord[] | null
 
 /** The end of a job of which nothing is proven. */
 function interruption({ node, operation }: JobRecord): JobOutcome {
@@ -38,6 +42,8 @@ export class JobSearch {
   readonly #entryOf: (operation: string) => Operation | undefined
   readonly #startedMs: number
   readonly #settling = new Map<string, Promise<void>>()
+  /** The keys of the orders that this node has been given and not finished, by the digests in their ids. */
+  readonly #claims = new Map<string, { isAsking: boolean; isLost: boolean }>()
   /** When this node first listed each loss that is not proven. */
   #suspectedMs = new Map<string, number>()
 
@@ -53,22 +59,58 @@ export class JobSearch {
   }
 
   /** Asks a node, and takes the records with which it answers. */
-  async ask(node: NodeId, request: FleetRequest, signal?: AbortSignal, onEvent?: (event: object) => void): Promise<readonly JobRecord[]> {
+  async ask(node: NodeId, request: FleetRequest, signal?: AbortSignal, onEvent?: (event: object) => void): Promise<Answer> {
     const records = v.parse(Records, await this.#parts.fleet.calls.call(node, request, signal, onEvent))
-    for (const record of records) this.#parts.context.jobs.hear(record, node)
+    for (const record of records ?? []) this.#parts.context.jobs.hear(record, node)
     return records
   }
 
   /** Asks the other nodes for one job, or for their latest ones, since gossip may be a moment old. Never rejects. */
   async survey(id?: string): Promise<readonly JobRecord[]> {
+    return (await this.#survey(id)).flatMap((records) => records ?? [])
+  }
+
+  /**
+   * Keeps other orders from starting the job of a key, until the result is disposed. They may be for other workloads, on other nodes.
+   * @returns undefined if that job exists
+   */
+  async claim(id: string, signal: AbortSignal): Promise<Disposable | undefined> {
+    const { clock, closing, jobs } = this.#parts.context
+    const key = digestIn(id)
+    while (jobs.get(id) === undefined) {
+      closing.throwIfAborted()
+      if (this.#claims.has(key)) await this.#survey(id)
+      else {
+        const claim = { isAsking: true, isLost: false }
+        this.#claims.set(key, claim)
+        const isFree = !(await this.#survey(id, true)).includes(null) && !claim.isLost && jobs.get(id) === undefined
+        claim.isAsking = false
+        if (isFree) return disposable(() => void this.#claims.delete(key))
+        this.#claims.delete(key)
+      }
+      if (jobs.get(id) === undefined) await sleep(clock, CLAIMED_MS, signal)
+    }
+    return undefined
+  }
+
+  /** Whether another node may claim a key. Of two nodes that ask at the same time, the one with the smaller name gets it. */
+  yieldsTo(node: NodeId, id: string): boolean {
+    const claim = this.#claims.get(digestIn(id))
+    if (claim === undefined) return true
+    if (!claim.isAsking || node > this.#parts.node.id) return false
+    claim.isLost = true
+    return true
+  }
+
+  async #survey(id: string | undefined, isClaiming = false): Promise<readonly Answer[]> {
     const { clock, jobs } = this.#parts.context
     const { view } = this.#parts.fleet
     const others = view.alive().filter((node) => this.takesJobs(node))
     const busy = new Set((id === undefined ? jobs.all() : [jobs.get(id)]).map((one) => one?.state === 'running' && one.node))
     const asked = others.length <= MAX_ASKED ? others : others.filter((node) => busy.has(node))
-    const request = { kind: 'job.find', ...(id !== undefined && { id }) } as const
+    const request = { kind: 'job.find', ...(id !== undefined && { id, isClaiming }) } as const
     const answers = await Promise.all(asked.map((node) => unlessLate(clock, ASK_MS, this.ask(node, request))))
-    return answers.flatMap((records, at) => records?.filter(({ node }) => node === asked[at]) ?? [])
+    return answers.map((records = [], at) => records?.filter(({ node }) => node === asked[at]) ?? null)
   }
 
   /** Whether this node may take another for dead. It must not while it is itself cut off, or has only just started. */
@@ -113,8 +155,14 @@ export class JobSearch {
     if (jobs.get(id)?.node === node.id && network.peers.nodes().length > 0)
       await fleet.view.until(() => fleet.view.alive().length > 0, Math.max(0, this.#startedMs + REJOIN_MS - clock.monotonicMs()))
     await this.survey(id)
-    const record = jobs.get(id)
-    if (record?.state !== 'running') return
+    // A node that is back may prove what others could only call interrupted.
+    const openRecord = (): JobRecord | undefined => {
+      const known = jobs.get(id)
+      if (known?.state === 'interrupted') return jobs.leftOver.find((one) => one.id === known.id && one.startedMs === known.startedMs)
+      return known?.state === 'running' ? known : undefined
+    }
+    const record = openRecord()
+    if (record === undefined) return
     const { witness = node.id } = record.facts ?? {}
     if (witness !== node.id) {
       using limit = new LinkedAbort(closing).abortAfter(clock, STARTED_MS, () => new Error(`${witness} does not answer`))
@@ -124,6 +172,6 @@ export class JobSearch {
       if (isAwaited || !this.isDead(witness)) return
     }
     const outcome = (await this.#entryOf(record.operation ?? '')?.job?.settle?.(record, this.#parts)) ?? interruption(record)
-    if (jobs.get(id)?.state === 'running') await jobs.end(record, outcome)
+    if (openRecord() !== undefined && jobs.get(id)?.state !== outcome.state) await jobs.end(record, outcome)
   }
 }

@@ -16,8 +16,8 @@ export interface OperationRequest {
 
 /** The beats of a stream keep a long operation from timing out. */
 const HEADERS = { 'content-type': 'application/json', accept: 'text/event-stream' }
-/** A piece that comes twice is stored once. */
-const UPLOADS = ['image.upload', 'program.put']
+/** A piece that comes twice is stored once, and a holder has one place. They need no probe, which could meet a frozen member too. */
+const REPEATABLE = ['image.upload', 'program.put', 'kv.renew-lock']
 const WITH_MODULE = ['run', 'run-durable', 'upgrade']
 
 /**
@@ -26,7 +26,7 @@ const WITH_MODULE = ['run', 'run-durable', 'upgrade']
  */
 export async function callOperation(api: Api, path: string, body: string, options: OperationRequest): Promise<Json> {
   const name = path.replace(/^strict\//, '')
-  const isRead = READS.includes(name) || UPLOADS.includes(name)
+  const isRead = READS.includes(name) || REPEATABLE.includes(name)
   const strictly = (args: object): { path: string; body: string } => ({ path: `strict/${name}`, body: JSON.stringify(args) })
   if (WITH_MODULE.includes(name) && body.length > PIECE_BYTES) {
     const { module, ...args } = JSON.parse(body)

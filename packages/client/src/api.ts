@@ -2,7 +2,7 @@
 import { LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import { ForeignRefusal, refusalOf, systemCodeOf, whyNoAnswer } from './api-errors.js'
-import { isClosing } from './errors.js'
+import { isClosing, isTooNew, isUnproven } from './errors.js'
 import { pause } from './pause.js'
 
 /** How the nodes are called. */
@@ -74,6 +74,10 @@ const FRESH_MS = 1_000
 const BALANCED_TRIES = 6
 /** A search for a majority may wait for silent URLs. After one that has failed, the next is put off for this many times as long. */
 const SEARCH_PAUSE_RATIO = 5
+/** Calls that are repeated in step would each meet the same member of a round robin again, so they first wait up to this long. */
+const SCATTER_MS = 20
+/** When all members that were asked have had 3.4.0, the first one is believed for this long. */
+const ALL_OLDER_MS = 2000
 
 /**
  * Calls the first of `urls` that answers and has a majority of its group, and stays with it. If none has a majority, any will do.
@@ -86,13 +90,19 @@ export function openApi(urls: readonly string[], policy: ApiPolicy): Api {
   if (first === undefined) throw new RangeError('give at least one URL')
   let current = first
   let nextSearchMs = Number.NEGATIVE_INFINITY
+  let allOlderUntilMs = Number.NEGATIVE_INFINITY
+  const searchTries = servers.length > 1 ? servers.length : BALANCED_TRIES
+
+  function turnFrom(server: Server): void {
+    if (current === server) current = servers[(servers.indexOf(server) + 1) % servers.length] ?? server
+  }
 
   /** Also turns to the next node, unless this one has answered or the caller has cancelled for another reason than its time limit. */
   function failureOf(server: Server, { signal }: ApiRequest, cause: unknown, isOutcomeUnknown: boolean): unknown {
     if (isAnswer(cause)) return cause
     if (signal?.aborted && signal.reason?.name !== 'TimeoutError') return signal.reason
     server.heardMs = Number.NEGATIVE_INFINITY
-    if (current === server) current = servers[(servers.indexOf(server) + 1) % servers.length] ?? server
+    turnFrom(server)
     if (signal?.aborted) return signal.reason
     return policy.failure(`the API at ${server.origin} has given no answer: ${whyNoAnswer(cause)}`, cause, isOutcomeUnknown)
   }
@@ -147,7 +157,7 @@ export function openApi(urls: readonly string[], policy: ApiPolicy): Api {
     }
   }
 
-  return async (request) => {
+  const sendToAny: Api = async (request) => {
     const startedMs = performance.now()
     let { wasSent = false } = request
     let needsMajority = startedMs >= nextSearchMs
@@ -175,7 +185,10 @@ export function openApi(urls: readonly string[], policy: ApiPolicy): Api {
         const error = failureOf(server, request, cause, wasSent && !request.isRead)
         if (isAnswer(cause) || request.signal?.aborted || (wasSent && !isRepeatable(request))) throw error
         if (needsMajority && cutOff !== undefined) {
-          if (tries < (servers.length > 1 ? servers.length : BALANCED_TRIES)) continue
+          if (tries < searchTries) {
+            await pause(Math.random() * SCATTER_MS, request.signal)
+            continue
+          }
           nextSearchMs = performance.now() + SEARCH_PAUSE_RATIO * (performance.now() - startedMs)
           needsMajority = false
           current = cutOff
@@ -184,6 +197,28 @@ export function openApi(urls: readonly string[], policy: ApiPolicy): Api {
         if (tries >= servers.length + FURTHER_TRIES) throw error
       }
       if (tries >= servers.length) await pause(PAUSE_MS, request.signal)
+    }
+  }
+
+  // Another member may take what this one has refused.
+  return async (request) => {
+    let isSearchedAgain = false
+    // Bounded by searchTries.
+    for (let tries = 1; ; tries++) {
+      try {
+        return await sendToAny(request)
+      } catch (error) {
+        if (isUnproven(error) && !isSearchedAgain) {
+          isSearchedAgain = true
+          nextSearchMs = Number.NEGATIVE_INFINITY
+        } else if (!isTooNew(error) || performance.now() < allOlderUntilMs) throw error
+        else if (tries >= searchTries) {
+          allOlderUntilMs = performance.now() + ALL_OLDER_MS
+          throw error
+        }
+        turnFrom(current)
+      }
+      await pause(Math.random() * SCATTER_MS, request.signal)
     }
   }
 }

@@ -396,11 +396,11 @@ export const WORKLOAD_STATUSES: readonly WorkloadStatusName[] = ["lost","failed"
 
 /** The codes whose `details.reason` is one of a list. */
 // biome-ignore format: it is generated
-export type CodeWithReason = 'EADDRINUSE' | 'ERR_CORE_ADDRESS' | 'ERR_CORE_OPERATION' | 'ERR_CORE_SNAPSHOT' | 'ERR_CORE_UNKNOWN_NODE' | 'ERR_CORE_UNKNOWN_WORKLOAD' | 'ERR_MACHINE_HOST' | 'ERR_MACHINE_SNAPSHOT' | 'ERR_OWNERSHIP_EPOCH'
+export type CodeWithReason = 'EADDRINUSE' | 'ERR_CORE_ADDRESS' | 'ERR_CORE_BUSY' | 'ERR_CORE_OPERATION' | 'ERR_CORE_SNAPSHOT' | 'ERR_CORE_UNKNOWN_NODE' | 'ERR_CORE_UNKNOWN_WORKLOAD' | 'ERR_MACHINE_HOST' | 'ERR_MACHINE_SNAPSHOT' | 'ERR_OWNERSHIP_EPOCH'
 
 /** What `details.reason` of those codes can be. A node of a later version may have further reasons. */
 // biome-ignore format: it is generated
-export type ErrorReason = 'bad-argument' | 'already-there' | 'ambiguous' | 'damaged' | 'declared' | 'elsewhere' | 'ended' | 'lost' | 'missing' | 'moved' | 'name-taken' | 'not-allowed' | 'not-started' | 'off' | 'other-epoch' | 'other-machine' | 'other-node' | 'other-order' | 'other-uid' | 'port-in-use' | 'shutting-down' | 'too-many' | 'unknown-node' | 'unreachable'
+export type ErrorReason = 'bad-argument' | 'already-there' | 'ambiguous' | 'damaged' | 'declared' | 'elsewhere' | 'ended' | 'lost' | 'missing' | 'moved' | 'name-taken' | 'no-majority' | 'not-allowed' | 'not-started' | 'off' | 'other-epoch' | 'other-machine' | 'other-node' | 'other-order' | 'other-uid' | 'port-in-use' | 'shutting-down' | 'too-many' | 'unknown-node' | 'unreachable'
 
 /** The codes of the errors of nodes. */
 // biome-ignore format: it is generated

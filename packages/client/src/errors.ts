@@ -1,5 +1,5 @@
 import { asError, codeOf, detailsOf, similarWord } from '@dwcp/base'
-import { DwcpError, isDwcpError } from '@dwcp/interface'
+import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import type { CodeWithReason, ErrorReason, NodeErrorCode } from './described.js'
 
 /** The code of each error that a client throws. A node of a later version may have further ones. */
@@ -27,6 +27,16 @@ export const isClosing = (error: unknown): boolean =>
 /** Whether a call was refused because the node, which is then one of 3.4.0, lacks the operation. */
 export const isUnknownOperation = (error: unknown): boolean =>
   isDwcpError(error, 'ERR_CORE_OPERATION') && detailsOf(error.cause)['isUnknownOperation'] === true
+
+/** Whether a member has refused to conclude anything, since it reaches no majority of its group. It has done nothing. */
+export const isUnproven = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_BUSY') && error.details['reason'] === 'no-majority'
+
+export const unproven = (message: string): DwcpError =>
+  new DwcpError('ERR_CORE_BUSY', message, { retryable: true, details: { reason: 'no-majority' } })
+
+/** Whether a node of 3.4.0 has refused what a newer one takes. It has done nothing. */
+export const isTooNew = (error: unknown): boolean =>
+  isDwcpError(error) && (error.details['isUnknownOperation'] === true || olderMessages.lacksArgument(error.message))
 
 export const refusal = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', `${message}. Nothing was done`)
 

@@ -1,7 +1,7 @@
 import { DwcpError, systemClock } from '@dwcp/interface'
 import type { Call, Cancellable } from './call.js'
 import { WORKLOAD_STATUSES, type WorkloadInfo, type WorkloadStatusName } from './described.js'
-import { checkOptions, checkTimeout, refusal } from './errors.js'
+import { checkOptions, checkTimeout, isUnproven, refusal } from './errors.js'
 import { FleetChanges, type FleetEvent, isAnother } from './fleet-changes.js'
 import { linkedTo } from './linked-to.js'
 import { watchFleet } from './shared-watch.js'
@@ -35,7 +35,11 @@ export async function* followFleet(call: Call, options: Cancellable = {}): Async
       yield* changes.next(shown)
     }
     yield { kind: 'gap', error }
-    await watch.until(() => watch.gap() === undefined)
+    // A member without a majority still tells what it sees, such as the problem that it has none.
+    while (watch.gap() !== undefined) {
+      if (isUnproven(watch.gap())) yield* changes.next((shown = watch.mirror.state))
+      await watch.until(() => watch.gap() === undefined || (isUnproven(watch.gap()) && watch.mirror.state !== shown))
+    }
   }
 }
 

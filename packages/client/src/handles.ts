@@ -1,11 +1,12 @@
 import { fromBase64, toBase64, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { ArgsOf, Call, Cancellable, OperationName, ResultOf } from './call.js'
-import { checkOptions, refusal } from './errors.js'
+import { checkOptions, refusal, unproven } from './errors.js'
 import { type FleetState, readRecords, readState } from './fleet-state.js'
 import { waitForStatus } from './follow-fleet.js'
 import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
 import { WITH_EVENTS } from './operations.js'
+import { pause } from './pause.js'
 import { upload } from './upload.js'
 
 /** Calls an operation with what a handle gives and with its caller's options. The node refuses those that it does not know. */
@@ -23,10 +24,21 @@ export async function order<Name extends OperationName>(
   return Reflect.apply(call, undefined, [name, { ...args, ...given }, { signal, onEvent: onProgress }])
 }
 
+/** How often `info` asks while no answer is confirmed. */
+const INFO_TRIES = 3
+const INFO_PAUSE_MS = 250
+
 export function workloadNamed(call: Call, workload: string): Workload {
   const info: Workload['info'] = async (options) => {
-    const found = (await readRecords(call, { workloads: [workload] }, options)).workloads.find(({ id }) => id === workload)
-    if (found !== undefined) return found
+    // Bounded by INFO_TRIES.
+    for (let tries = 1; ; tries++) {
+      const { unsureWorkloads, workloads } = await readRecords(call, { workloads: [workload] }, options)
+      const found = workloads.find(({ id }) => id === workload)
+      if (found !== undefined) return found
+      if (!unsureWorkloads.includes(workload)) break
+      if (tries === INFO_TRIES) throw unproven(`neither its node nor a majority of the group has confirmed what has become of ${workload}`)
+      await pause(INFO_PAUSE_MS, options?.signal)
+    }
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `the fleet has no workload ${workload}`, { details: { workload, reason: 'missing' } })
   }
   return {

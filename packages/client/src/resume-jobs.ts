@@ -3,7 +3,7 @@
 import { isRecord, messageOf, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Transport } from './call.js'
-import { uniformError } from './errors.js'
+import { isTooNew, isUnproven, uniformError } from './errors.js'
 import { JOBS } from './operations.js'
 import { pause } from './pause.js'
 
@@ -16,6 +16,8 @@ const PAUSE_MS = 250
 const ADMITTED_MS = 900
 /** How often in a row a token may be refused at once. A function that caches it may renew it a moment late. */
 const TOKEN_REFUSALS = 4
+/** How often in a row a call that was cut short may meet a node of 3.4.0, which knows no job. */
+const OLDER_REFUSALS = 12
 /** For how long a cancellation tries to reach its job, and for how much of that the caller waits, who may then end its process. */
 const CANCEL_MS = { tries: 30_000, waits: 1000 } as const
 const ABOUT_JOBS: readonly string[] = ['jobs.wait', 'jobs.cancel']
@@ -61,6 +63,7 @@ export function resumingJobs(transport: Transport, keepsJob = false): Transport 
 async function untilAnswered(send: () => Promise<unknown>, signal: AbortSignal, details: object): Promise<unknown> {
   let heardMs: number | undefined
   let refusals = 0
+  let olderRefusals = 0
   // Bounded by PATIENCE_MS and TOKEN_REFUSALS while no node answers, and otherwise by the job.
   for (;;) {
     const sentMs = performance.now()
@@ -73,11 +76,16 @@ async function untilAnswered(send: () => Promise<unknown>, signal: AbortSignal, 
       const wasAdmitted = performance.now() - sentMs >= ADMITTED_MS
       const isCut = isDwcpError(error, 'ERR_CLIENT_OUTCOME_UNKNOWN') || (isToken && wasAdmitted)
       // Until a call was cut short, a refusal says that nothing has begun. Afterwards it says nothing of the job.
-      const isRefusal = isToken || isUnreachable || isDwcpError(error, 'ERR_GATEWAY_RATE')
+      const isRefusal = isToken || isUnreachable || isDwcpError(error, 'ERR_GATEWAY_RATE') || isUnproven(error) || isTooNew(error)
       if (!isCut && !(isRefusal && heardMs !== undefined)) throw error
       if (isCut && wasAdmitted) heardMs = performance.now()
       heardMs ??= performance.now()
       refusals = isToken && !isCut ? refusals + 1 : 0
+      olderRefusals = isTooNew(error) ? olderRefusals + 1 : 0
+      if (olderRefusals === OLDER_REFUSALS) {
+        const message = 'the answer is lost, and the nodes that answer now have a version without jobs. The call may have been carried out'
+        throw new DwcpError('ERR_CLIENT_OUTCOME_UNKNOWN', message, { cause: error, details: { ...details } })
+      }
       const message = `${messageOf(error)}. The job is not cancelled: repeat the call with its key, or look it up in the jobs`
       if (refusals === TOKEN_REFUSALS) throw new DwcpError('ERR_GATEWAY_TOKEN', message, { cause: error, details: { ...details } })
       if (performance.now() - heardMs > PATIENCE_MS)
@@ -98,7 +106,7 @@ async function cancel(transport: Transport, chosen: string, answer: Promise<unkn
   for (let isDue = true; isDue;) {
     const wasOpen = isOpen
     const error = await untilAnswered(send, over.signal, {}).then(() => undefined, uniformError)
-    isDue = wasOpen && error?.code === 'ERR_CORE_UNKNOWN_JOB' && !over.signal.aborted
+    isDue = (isUnproven(error) || (wasOpen && error?.code === 'ERR_CORE_UNKNOWN_JOB')) && !over.signal.aborted
     if (isDue) await pause(PAUSE_MS / 5, undefined)
   }
   clearTimeout(timer)

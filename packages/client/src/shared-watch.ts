@@ -1,7 +1,7 @@
 import { Notifier, unlessAborted } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import type { Call, EventOf } from './call.js'
-import { isUnknownOperation } from './errors.js'
+import { isUnknownOperation, unproven } from './errors.js'
 import { FleetMirror } from './fleet-mirror.js'
 import { readRecords, workloadsOf } from './fleet-state.js'
 import { linkedTo } from './linked-to.js'
@@ -10,7 +10,7 @@ import { pause } from './pause.js'
 /** One reader's part in the watch of its client. Each wait rejects when the reader cancels, or the watch cannot go on. */
 export interface FleetWatch extends Disposable {
   readonly mirror: Pick<FleetMirror, 'state' | 'workload'>
-  /** Why no node answers, while that is so. */
+  /** Why no node answers, or none with a majority, while that is so. */
   readonly gap: () => Error | undefined
   /** Resolves when the condition holds, which is tested after each change. */
   until(condition: () => boolean): Promise<void>
@@ -30,6 +30,8 @@ interface Reader {
 const RETRY_MS = 250
 /** A watch that is taken up again within this time has no gap. */
 const GAP_MS = 2000
+/** A member that is without a majority for this long misses more than an election. */
+const CUT_OFF_MS = 5000
 /** The pause between two questions about what stays in doubt, and the most names in one of them. */
 const CONFIRM_MS = 500
 const NAMES_MAX = 100
@@ -58,6 +60,8 @@ class SharedWatch {
   #heardCall = 0
   #current: AbortController | undefined
   #gap: Error | undefined
+  /** Since when the watch has been at members without a majority. */
+  #cutOffMs: number | undefined
   /** Whether something was put in doubt since the last round of questions began. */
   #isDue = false
 
@@ -141,6 +145,7 @@ class SharedWatch {
       if (isStart && tenants.has(changes.tenant)) tenants.clear()
       if (isStart) this.#mirror.resume(performance.now())
       this.#mirror.hear(changes, performance.now())
+      this.#cutOffMs = changes.isCutOff ? (this.#cutOffMs ?? performance.now()) : undefined
       if (isStart && tenants.add(changes.tenant).size >= (await this.#countTenants(changes.tenant, signal))) {
         this.#mirror.begin()
         this.#heardCall = number
@@ -175,7 +180,7 @@ class SharedWatch {
     const mirror = this.#mirror
     // Ends with the last reader.
     for (;;) {
-      const hasWork = mirror.hasDoubts || [...this.#readers].some(({ awaited }) => awaited !== undefined)
+      const hasWork = mirror.hasDoubts || this.#cutOffMs !== undefined || [...this.#readers].some(({ awaited }) => awaited !== undefined)
       await this.#changed.until(() => this.#isDue, systemClock, hasWork ? CONFIRM_MS : 2 ** 30, signal)
       signal.throwIfAborted()
       this.#isDue = false
@@ -185,7 +190,9 @@ class SharedWatch {
       const settled = await this.#ask(signal)
       for (const reader of waiting) if (settled.has(reader.awaited ?? '')) reader.awaited = undefined
       mirror.settleProblems(performance.now())
-      if (heardCall === this.#calls) this.#gap = undefined
+      const isCutOff = performance.now() - (this.#cutOffMs ?? Number.POSITIVE_INFINITY) >= CUT_OFF_MS
+      if (heardCall === this.#calls)
+        this.#gap = isCutOff ? unproven('the node reaches no majority of its group, so its news may be old') : undefined
       this.#liveCall = heardCall
       this.#changed.notify()
       this.#callAgainIfDue()

@@ -35,6 +35,18 @@ export type AsJson<Value> = unknown extends Value
                 }
               : null
 
+/** What a parameter takes. JSON makes text of a `Date`, so a method that wants one cannot be called. */
+type Sent<Value> = Value extends { toJSON(): unknown }
+  ? never
+  : Value extends readonly (infer Item)[]
+    ? Item[] extends Value
+      ? readonly Sent<Item>[]
+      : AllSent<Value>
+    : Value extends object
+      ? AllSent<Value>
+      : Value
+type AllSent<Values> = { readonly [Key in keyof Values]: Sent<Values[Key]> }
+
 /** The names of the methods of a class that can be called from outside. */
 export type MethodOf<Class> = {
   [Name in keyof Class]: Class[Name] extends (...args: never) => unknown ? Exclude<Name, `_${string}` | 'upgraded' | 'fetch'> : never
@@ -45,8 +57,8 @@ export type MethodOf<Class> = {
 export type Invocation<Class, Method extends keyof Class> = {
   [Name in Method]: Class[Name] extends (...args: infer Args) => unknown
     ? [] extends Args
-      ? [method: Name, args?: Readonly<Args>, options?: ApiWorkloadOptions]
-      : [method: Name, args: Readonly<Args>, options?: ApiWorkloadOptions]
+      ? [method: Name, args?: AllSent<Args>, options?: ApiWorkloadOptions]
+      : [method: Name, args: AllSent<Args>, options?: ApiWorkloadOptions]
     : never
 }[Method]
 
@@ -119,11 +131,17 @@ export function workloadCalls(api: Api): WorkloadCalls {
 
 function jsonOf(args: readonly unknown[]): string {
   if (!Array.isArray(args)) throw refusal('the arguments of invoke must be an array')
-  return JSON.stringify(args, function check(this: Readonly<Record<string, unknown>>, key, value) {
-    // A Buffer has a `toJSON`, which makes an object of it.
-    const given = ArrayBuffer.isView(this[key]) ? this[key] : value
-    const kind = typeof given === 'number' && !Number.isFinite(given) ? String(given) : Object.prototype.toString.call(given).slice(8, -1)
-    if (/^(Object|Array|String|Number|Boolean|Null|Undefined)$/.test(kind)) return value
-    throw refusal(`the arguments of invoke travel as JSON, which has no ${kind}: convert it, as bytes to base64`)
-  })
+  // JSON would make null of an argument that is left out, and the default of its parameter would not apply.
+  return JSON.stringify(
+    args.slice(0, args.findLastIndex((one) => one !== undefined) + 1),
+    function check(this: Readonly<Record<string, unknown>>, key, value) {
+      if (value === undefined && Array.isArray(this))
+        throw refusal('the arguments of invoke travel as JSON, whose lists have no undefined: give a value')
+      // A Buffer has a `toJSON`, which makes an object of it.
+      const given = ArrayBuffer.isView(this[key]) ? this[key] : value
+      const kind = typeof given === 'number' && !Number.isFinite(given) ? String(given) : Object.prototype.toString.call(given).slice(8, -1)
+      if (/^(Object|Array|String|Number|Boolean|Null|Undefined)$/.test(kind)) return value
+      throw refusal(`the arguments of invoke travel as JSON, which has no ${kind}: convert it, as bytes to base64`)
+    },
+  )
 }

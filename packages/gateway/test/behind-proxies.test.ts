@@ -190,9 +190,38 @@ test('invoke takes the type of a class, and refuses what JSON would lose', async
   await fails(direct.invoke<Room>('shop/room', 'ad', [0]), 'ERR_PROGRAM_NO_MEMBER')
   // @ts-expect-error a wrong argument
   await fails(direct.invoke<Room>('shop/room', 'add', [new Map()]), 'ERR_CORE_OPERATION', 'no Map')
-  for (const lost of [Buffer.of(1), { deep: [Uint8Array.of(1)] }, new Set(), Number.NaN, 1n, () => 0])
+  for (const lost of [Buffer.of(1), { deep: [Uint8Array.of(1)] }, new Set(), [undefined], Number.NaN, 1n, () => 0])
     await fails(direct.invoke('shop/room', 'add', [lost]), 'ERR_CORE_OPERATION', 'JSON')
   await fails(direct.invoke('shop/room', 'add', [0], { idempotencyKey: '' }), 'ERR_CORE_OPERATION')
+})
+
+test('invoke leaves out the last arguments that are undefined, and compiles with no Date', async () => {
+  type Tree = string | Tree[] | { [name: string]: Tree }
+  type Diary = { note(text?: string, tree?: Tree, pair?: [number, string]): void; plan(entry: { at: Date }): void }
+  const bodies: unknown[] = []
+  const fleet = connect({ urls: url, fetch: async (_to, { body }) => (bodies.push(body), Response.json(null)) })
+  await fleet.invoke<Diary, 'note'>('diary', 'note', ['a', [{ b: 'c' }], undefined])
+  expect(bodies.at(-1)).toBe('["a",[{"b":"c"}]]')
+  await fails(fleet.invoke<Diary, 'note'>('diary', 'note', [undefined, 'b', [1, 'c']]), 'ERR_CORE_OPERATION', 'undefined')
+  // @ts-expect-error the method would get text
+  await fleet.invoke<Diary, 'plan'>('diary', 'plan', [{ at: new Date(0) }])
+  expect(bodies.at(-1)).toBe('[{"at":"1970-01-01T00:00:00.000Z"}]')
+})
+
+test('the renewal of a lock is one request, so that it meets a frozen member as seldom as it can', async () => {
+  const names: string[] = []
+  await using fleet = connect({ urls: url, token, fetch: (to, init) => (names.push(to.slice(to.lastIndexOf('/') + 1)), fetch(to, init)) })
+  await using _lock = await fleet.lock('renewed', { ttlMs: 6000 })
+  await expect.poll(() => names.length, WAIT).toBeGreaterThan(1)
+  expect(names.slice(0, 2)).toEqual(['kv.renew-lock', 'kv.renew-lock'])
+})
+
+test('a call that a member of 3.4.0 lacks goes to another', async () => {
+  const error = { code: 'ERR_GATEWAY_NOT_FOUND', message: 'no route', retryable: false, details: { isUnknownOperation: true } }
+  let turn = 0
+  const through = async (to: string, init: RequestInit): Promise<Response> =>
+    ++turn % 3 === 0 ? fetch(to, init) : Response.json({ error }, { status: 404 })
+  expect(await connect({ urls: url, token, fetch: through }).jobs.list()).toEqual([])
 })
 
 test('a workload named like a route is found when a proxy has decoded its slash', async () => {
@@ -249,3 +278,29 @@ test('the client leaves a member that has lost its majority, and uses it if ther
   expect(await fresh(doomed.url).call('status')).toMatchObject({ id: 'b' })
   expect(await fresh(doomed.url, await serve(({ socket }) => socket.destroy())).call('undrain')).toBe(null)
 }, 60_000)
+
+test('a member without a majority calls nothing missing, and its events tell of a gap', async () => {
+  const other = await startPair()
+  onTestFinished(() => other.close())
+  addTokenOperations(other.a)
+  await using api = await serveApi(other.a)
+  const own = await tokenOf(other.a)
+  await using fleet = connect({ urls: api.url, token: own })
+  const events = gather(fleet.events())
+  await fails(fleet.workloads.get('new').info(), 'ERR_CORE_UNKNOWN_WORKLOAD')
+  await fails(fleet.workloads.get('new').end(), 'ERR_CORE_UNKNOWN_WORKLOAD')
+  await fails(fleet.jobs.get({ key: 'k' }).info(), 'ERR_CORE_UNKNOWN_JOB')
+  await other.b.close()
+  const unproven = { code: 'ERR_CORE_BUSY', retryable: true, details: { reason: 'no-majority' } }
+  await expect.poll(() => events.find(({ kind }) => kind === 'gap'), { timeout: 30_000 }).toMatchObject({ error: unproven })
+  const calls: Promise<unknown>[] = [fleet, manage(other.a)].flatMap(({ jobs, workloads }) => [
+    workloads.get('new').info(),
+    workloads.get('new').end(),
+    workloads.get('new').migrate('b', { key: 'k' }),
+    jobs.get({ key: 'k' }).wait(),
+  ])
+  const errors = await Promise.all(calls.map((call) => call.catch((error: unknown) => error)))
+  expect(errors).toMatchObject(calls.map(() => unproven))
+  const headers = { authorization: `Bearer ${own}`, 'content-type': 'application/json' }
+  expect((await fetch(`${api.url}/v1/jobs.get`, { method: 'POST', headers, body: '{"key":"k"}' })).status).toBe(503)
+}, 90_000)

@@ -128,12 +128,15 @@ test.each([
   expect(nodes.filter((node, at) => node.workload(names[at] as string) === undefined)).toHaveLength(1)
 })
 
-test('a job goes on when its caller hangs up, and another node awaits it', async () => {
+test('a job goes on when its caller hangs up, unless that calls as in 3.4.0, and another node awaits it', async () => {
   const gate = await gated('left')
-  const socket = await connectPrivately(join(home, 'a'))
-  socket.write(`${JSON.stringify({ id: 1, op: 'fleet-migrate', args: { workload: 'left', to: 'gate:c' } })}\n`)
-  await expect.poll(() => gate.begun, WAIT).toBe(1)
-  await once(socket.end().resume(), 'close')
+  for (const [at, added] of [{}, { keepsJob: true }].entries()) {
+    const socket = await connectPrivately(join(home, 'a'))
+    socket.write(`${JSON.stringify({ id: 1, op: 'fleet-migrate', args: { workload: 'left', to: 'gate:c' }, ...added })}\n`)
+    await expect.poll(() => gate.begun, WAIT).toBe(at + 1)
+    await once(socket.end().resume(), 'close')
+  }
+  await expect.poll(async () => (await jobsOf(c, 'left')).map(({ state }) => state), WAIT).toEqual(['running', 'cancelled'])
   const [job] = await jobsOf(c, 'left')
   expect(job).toMatchObject({ kind: 'move', state: 'running', args: { to: 'gate:c' } })
   const ended = manage(c)
@@ -142,6 +145,50 @@ test('a job goes on when its caller hangs up, and another node awaits it', async
   gate.resolve()
   expect(await ended).toMatchObject({ state: 'succeeded', result: { to: 'c' } })
 })
+
+test('over HTTP, closing the connection cancels a job without a key, as in 3.4.0, and no job with one', async () => {
+  const gate = await gated('plain')
+  const states = async (): Promise<string[]> => (await jobsOf(c, 'plain')).map(({ state }) => state)
+  async function orderAndLeave(accept: string, key?: string): Promise<void> {
+    const leave = new AbortController()
+    const begun = gate.begun
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json', accept }
+    const body = JSON.stringify({ workload: 'plain', to: 'gate:c', key })
+    const sent = fetch(`${apis[0]?.url}/v1/fleet-migrate`, { method: 'POST', headers, body, signal: leave.signal })
+    const answered = Promise.allSettled([sent.then((response) => response.text())])
+    await expect.poll(() => gate.begun, WAIT).toBe(begun + 1)
+    leave.abort()
+    await answered
+  }
+  await orderAndLeave('application/json')
+  await orderAndLeave('text/event-stream')
+  await expect.poll(states, WAIT).toEqual(['cancelled', 'cancelled'])
+  await orderAndLeave('text/event-stream', 'stays')
+  expect(await states()).toContain('running')
+  gate.resolve()
+  await expect.poll(states, WAIT).toEqual(['succeeded', 'cancelled', 'cancelled'])
+})
+
+test('a node of 3.4.0 that gets the repetition of a move does not make it look undone', async () => {
+  await manage(b).programs.create({ name: 'mixed', program: 'kv', on: 'b' })
+  const message = '"fleet-migrate" has no argument "key" in the version of this node. Nothing was done'
+  const move = (to: string, olderAnswers: number): Promise<unknown> => {
+    let sent = 0
+    const through = async (url: string, init: RequestInit): Promise<Response> => {
+      if (!url.endsWith('fleet-migrate')) return fetch(url, init)
+      if (++sent === 1) return (await fetch(url, init)).text().then(() => new Response('', { status: 502 }))
+      if (sent > olderAnswers + 1) return fetch(url, init)
+      return Response.json({ error: { code: 'ERR_CORE_OPERATION', message, retryable: false } }, { status: 400 })
+    }
+    const fleet = connect({ urls: apis[0]?.url ?? '', token, fetch: through })
+    return fleet.workloads.get('mixed').migrate(to, { exceedDowntime: true })
+  }
+  expect(await move('c', 8)).toMatchObject({ from: 'b', to: 'c' })
+  await expect(move('b', Number.POSITIVE_INFINITY)).rejects.toMatchObject({
+    code: 'ERR_CLIENT_OUTCOME_UNKNOWN',
+    details: { key: expect.any(String) },
+  })
+}, 30_000)
 
 test.each([
   ['node', () => manage(a)],

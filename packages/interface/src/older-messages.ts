@@ -5,6 +5,8 @@
 export interface OlderMessages {
   /** Whether the node lacks the operation that was called. */
   lacksOperation(message: string): boolean
+  /** Whether the node lacks an argument that came with jobs, uids and uploads of modules. */
+  lacksArgument(message: string): boolean
   /** Whether the node has refused a migration because its version has no durable workloads. */
   lacksDurable(message: string): boolean
   /** The number of the newest request that a workload has answered, if it has refused one as too old. */
@@ -16,6 +18,7 @@ export interface OlderMessages {
 /** Reads the messages of released nodes. */
 export const olderMessages: OlderMessages = {
   lacksOperation: (message) => message.includes('there is no operation "') || message.startsWith('this node has no route POST '),
+  lacksArgument: (message) => /has no argument "(key|uid|expectedNode|isModule|upload)"/.test(message),
   lacksDurable: (message) => message.includes('it requires durable'),
   newestRequest(message) {
     const newest = / after (\d+);[^;]*$/.exec(message)?.[1]

@@ -19,6 +19,8 @@ export interface ControlContext {
   readonly send: (event: object) => Promise<void>
   /** Whether the caller has put `strict/` before the name, so that an unknown argument is refused. */
   readonly isStrict: boolean
+  /** Whether the caller wants a job to go on if it disconnects. */
+  readonly keepsJob?: boolean
 }
 
 export type ControlHandler = (args: ControlArguments, context: ControlContext) => Promise<unknown>
@@ -34,7 +36,8 @@ export interface ServeOptions {
 }
 
 /** A line from the caller: a call, or the cancellation of one. */
-export type ControlLine = { readonly id: number; readonly op: string; readonly args: ControlArguments } | { readonly cancel: number }
+export type ControlLine =
+  { readonly id: number; readonly op: string; readonly args: ControlArguments; readonly keepsJob?: boolean } | { readonly cancel: number }
 export type ControlReply =
   | { readonly id: number; readonly event: object }
   | { readonly id: number; readonly result: unknown; readonly warnings?: readonly string[] }
@@ -58,7 +61,7 @@ export async function serveControl(
   const send = (reply: ControlReply): void => {
     if (output.writable) output.write(`${JSON.stringify(reply)}\n`)
   }
-  const begin = (id: number, op: string, args: ControlArguments): void => {
+  const begin = (id: number, op: string, args: ControlArguments, keepsJob = false): void => {
     const handlers = typeof offered === 'function' ? offered() : offered
     const name = op.replace(/^strict\//, '')
     const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined
@@ -78,7 +81,7 @@ export async function serveControl(
     }
     const run = async (): Promise<void> => {
       try {
-        const result = await handler(args, { signal: controller.signal, emit, send: sendEvent, isStrict: name !== op })
+        const result = await handler(args, { signal: controller.signal, emit, send: sendEvent, isStrict: name !== op, keepsJob })
         send({ id, result: result ?? null })
       } catch (error) {
         send({ id, error: operationErrorRecord(error) })
@@ -94,7 +97,7 @@ export async function serveControl(
       if ('cancel' in line) open.get(line.cancel)?.controller.abort(controlError('ERR_CLI_INTERRUPTED', 'cancelled by the caller'))
       else {
         try {
-          begin(line.id, line.op, line.args)
+          begin(line.id, line.op, line.args, line.keepsJob)
         } catch (error) {
           send({ id: line.id, error: errorRecord(error) })
         }
@@ -116,9 +119,9 @@ export async function serveControl(
 
 function parseLine(value: unknown): ControlLine {
   if (isRecord(value)) {
-    const { cancel, id, op, args = {} } = value
+    const { cancel, id, op, args = {}, keepsJob } = value
     if (isNumber(cancel)) return { cancel }
-    if (isNumber(id) && typeof op === 'string' && isRecord(args)) return { id, op, args }
+    if (isNumber(id) && typeof op === 'string' && isRecord(args)) return { id, op, args, keepsJob: keepsJob === true }
   }
   throw controlError('ERR_CLI_CONTROL', 'a line that is neither { id, op, args } nor { cancel }')
 }

@@ -80,7 +80,7 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       const id = ++lastId
       const { name, refusal } = callNameOf(op, args)
       const answer = new Promise<unknown>((resolve, reject) => waiting.set(id, { onEvent, resolve, reject }))
-      output.write(`${JSON.stringify({ id, op: name, args })}\n`)
+      output.write(`${JSON.stringify({ id, op: name, args, keepsJob: true })}\n`)
       let timer: NodeJS.Timeout | undefined
       using _timer = disposable(() => clearTimeout(timer))
       using _cancel = onAbort(signal, () => {

@@ -30,6 +30,7 @@ import { checkArguments } from './check-arguments.js'
 import { openControl } from './control-adapter.js'
 import { isDryRun } from './entry/dry-run.js'
 import { forwardOrHandle, handleAsOwner } from './entry/forwarding.js'
+import { withProvenAbsence } from './entry/majority.js'
 import {
   type Carrier,
   completed,
@@ -109,7 +110,7 @@ export class Dispatcher implements NodeOperations {
     if (entry === undefined)
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
     const origin = withoutUndefined({ ...parseArguments(Origin, caller), onBehalfOf: caller.principal })
-    return this.#run({ name, entry, args, caller }, async (given, context) => {
+    const order: Operation['handle'] = async (given, context) => {
       const { args: parsed, key } = splitKey(entry, given)
       // A tenant must not learn where a foreign workload is, or whether it exists, and must leave no job about one.
       const isConfined = (entry.forwarding ?? entry.job) !== undefined && caller.role !== undefined && v.is(Subject, parsed)
@@ -130,9 +131,10 @@ export class Dispatcher implements NodeOperations {
       using _aborts = onAbort(signal, () => (caller.keepsJob?.(signal.reason) ? left : cancel).abort(signal.reason))
       const own = { ...context, signal: cancel.signal, emit: (event: object): void => void (left.signal.aborted || emit(event)) }
       const jobs = runnerOf(context)
-      const order = { operation: name, kind: entry.job.kind, args: Object(parsed), named: namedArguments(entry, parsed), key }
-      return await jobs.order(jobs.ticketFor(order, context), own, left.signal, (carrier) => carryOut(own, carrier))
-    })
+      const ordered = { operation: name, kind: entry.job.kind, args: Object(parsed), named: namedArguments(entry, parsed), key }
+      return await jobs.order(jobs.ticketFor(ordered, context), own, left.signal, (carrier) => carryOut(own, carrier))
+    }
+    return this.#run({ name, entry, args, caller }, (given, context) => withProvenAbsence(given, context, () => order(given, context)))
   }
 
   add(operations: Readonly<Record<string, AddedOperation>>): Disposable {

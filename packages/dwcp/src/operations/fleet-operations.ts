@@ -40,6 +40,7 @@ const RECORDS = {
 const Changes: v.GenericSchema<unknown, object> = v.object({
   isWhole: Flag,
   tenant: v.optional(Text),
+  isCutOff: Flag,
   ...RECORDS,
   removedNodes: v.array(Text),
   removedWorkloads: v.array(Text),
@@ -87,7 +88,7 @@ export const FLEET_OPERATIONS: Operations = {
 
   'fleet.changes': operation({
     summary:
-      'Sends all of `fleet.records` in an event with `isWhole`, and then only what has changed. These are the news of this node, which may be late: have a removal confirmed by `fleet.records`.',
+      'Sends all of `fleet.records` in an event with `isWhole`, and then only what has changed. These are the news of this node, which may be late: have a removal confirmed by `fleet.records`. Events have `isCutOff` while it reaches no majority of its group.',
     ...VIEW,
     tenants: 'confined',
     args: NoArguments,
@@ -98,8 +99,10 @@ export const FLEET_OPERATIONS: Operations = {
       requireFollower('fleet.changes', context)
       return sharedViewOf(context).follow(context, async (view, told) => {
         const changes = changesFor(tenant, changesBetween(told === undefined ? NO_RECORDS : await recordsOf(told), await recordsOf(view)))
-        if (told === undefined) await send({ isWhole: true, tenant, ...changes })
-        else if (Object.values(changes).some(({ length }) => length > 0)) await send(changes)
+        const hasMajority = view.group?.hasMajority
+        const event = { ...changes, ...(hasMajority === false && { isCutOff: true }) }
+        if (told === undefined) await send({ isWhole: true, tenant, ...event })
+        else if (hasMajority !== told.group?.hasMajority || Object.values(changes).some(({ length }) => length > 0)) await send(event)
       })
     },
   }),

@@ -177,9 +177,11 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     return await answerOperation(request, response, {
       async call(args, given) {
         const callers = operation.tenants === 'confined' ? rolesFor(held, operation.role ?? 'admin', args) : [held[0]]
+        // Without a key, a caller cannot find its job again, and may be a client of 3.4.0, which cancels by closing its connection.
+        const keepsJob = (): boolean => args['key'] !== undefined || !response.destroyed
         const ask = (caller: ApiCaller): Promise<unknown> =>
           inRole(caller, () =>
-            node.operations.call(name, args, { ...given, ...caller, keepsJob: () => true, isStrict, query, trace: traceOf(request) }),
+            node.operations.call(name, args, { ...given, ...caller, keepsJob, isStrict, query, trace: traceOf(request) }),
           )
         const result = joinAnswers(await Promise.all(callers.map(ask)))
         return name === 'whoami' && isRecord(result) ? { ...result, tenantRoles } : result

@@ -4,6 +4,7 @@ import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetMember, WorkloadInfo } from '../../fleet/fleet-types.js'
 import { Name } from '../../links/message-parser.js'
+import { catchUp } from '../entry/majority.js'
 import type { OperationContext } from '../entry/operation.js'
 import type { Records } from './record-changes.js'
 
@@ -27,8 +28,7 @@ interface Finding<T> {
   readonly isSure: boolean
 }
 
-/** How long to wait for the group, and for a node that is not known to be alive, but may have come back. */
-const GROUP_MS = 2000
+/** How long to wait for a node that is not known to be alive, but may have come back. */
 const SUSPECT_MS = 500
 
 const Answer = v.object({
@@ -131,12 +131,7 @@ class Confirmation {
 
   /** The records after this node has applied all that its group has agreed on. Undefined if it finds no majority. */
   #catchUp(): Promise<Records | undefined> {
-    const { clock, group } = this.#context.context
-    const read = async (): Promise<Records> => {
-      await group?.ownership.current(this.#names[0] ?? '')
-      return this.#look()
-    }
-    return (this.#caughtUp ??= group === undefined ? read() : unlessLate(clock, GROUP_MS, read()))
+    return (this.#caughtUp ??= catchUp(this.#context, this.#names[0]).then((isDone) => (isDone ? this.#look() : undefined)))
   }
 
   #asking(): Ask {

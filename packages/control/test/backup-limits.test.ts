@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
@@ -67,4 +68,43 @@ test('a backup is a job, whose key takes it once, and whose place no caller from
   const fromAfar = await node.operations.call('jobs.list', {}, { role: 'admin' })
   expect(fromAfar).toMatchObject({ jobs: [{ kind: 'restore', state: 'failed' }, { kind: 'backup' }] })
   expect(JSON.stringify(fromAfar)).not.toContain(members.home)
+})
+
+test('a restore without a place never takes that of a failed backup, nor passes over a newer one', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const call = (name: string, args = {}) => node.operations.call(name, args)
+  const good = join(members.home, 'good')
+  const file = join(members.home, 'file')
+  const bad = join(file, 'typo')
+  writeFileSync(file, '')
+  await expect(call('backup.run', { to: bad })).rejects.toThrow('ENOTDIR')
+  await expect(call('backup.list')).rejects.toThrow('no backup that has succeeded: say where one is with --from')
+  const { id } = (await call('backup.run', { to: good })) as BackupReport
+  await expect(call('backup.run', { to: bad })).rejects.toThrow('ENOTDIR')
+  expect(await call('backup.list')).toMatchObject({ backups: [{ id }] })
+  expect(await call('control.overview')).toMatchObject({ backups: [{ place: bad, succeededIn: good }] })
+
+  await control.apply([{ kind: 'backup', name: 'nightly', to: bad, every: '24h', node: 'a' }])
+  await expect(call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow(`the newest backup is in ${good}, but the spec`)
+})
+
+test('a backup whose node stops has failed, until the next one succeeds', LONG, async () => {
+  const members = new Members('a')
+  const first = await members.start('a')
+  const order = { to: join(members.home, 'backups') }
+  await first.node.operations.call('backup.run', order)
+  const onEvent = (): void => void first.control.close()
+  await expect(first.node.operations.call('backup.run', order, { onEvent })).rejects.toThrow('closed')
+  await first.node.close()
+
+  const { node } = await members.start('a')
+  const health = async (): Promise<string> => JSON.stringify(await node.operations.call('fleet'))
+  await eventually(async () => expect(await health()).toContain('the last backup has failed: it was interrupted, since a stopped'))
+  const report = (await node.operations.call('backup.run', order)) as BackupReport
+  expect(await health()).not.toContain('the last backup has failed')
+
+  const fresh = await new Members('x').start('x')
+  await fresh.node.operations.call('backup.restore', { from: report.place, isConfirmed: true })
+  expect((await (await fresh.node.kv).range({ prefix: 'dwcp/control/live/backups/begun/' })).entries).toEqual([])
 })

@@ -2,7 +2,6 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { LinkedAbort, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
 import { type AddedOperation, defineOperation, hasAuthority, type OperationCall } from '@dwcp/core'
-import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import type { Election } from '../loop/election.js'
@@ -10,11 +9,20 @@ import { markDisks } from '../loop/known-disks.js'
 import type { Parts } from '../loop/parts.js'
 import { subjectsOf } from '../loop/spec-names.js'
 import { whoIs } from '../operations/write-specs.js'
-import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import { RecordSchema } from '../store/audit-log.js'
-import { createdAt, lastBackupOf, lastOutcome, noteBackup, type Outcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
-import { putLive } from '../store/store.js'
+import {
+  createdAt,
+  lastBackupOf,
+  lastOutcome,
+  noteBackup,
+  type Outcome,
+  outcomeOf,
+  outcomeSteps,
+  placeOfSuccess,
+} from '../store/backup-outcomes.js'
+import { deleteLive } from '../store/store.js'
+import { Attempts } from './attempts.js'
 import { readManifest, whyIncomplete } from './directory.js'
 import { hasPart, tenantOf, timeOf } from './manifest.js'
 import { askerOf } from './origin.js'
@@ -82,6 +90,7 @@ const titleOf = (kind: string, { spec }: Order): string => (spec === undefined ?
 export class Backups {
   readonly #parts: Parts
   readonly #turns: Turns
+  readonly #attempts: Attempts
   /** The places that jobs use now, whose files in the node's directory must stay. */
   readonly #inUse = new Set<Place>()
   /** Deletes the other files. No job begins meanwhile. */
@@ -89,6 +98,7 @@ export class Backups {
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#attempts = new Attempts(parts)
     this.#turns = new Turns(parts.store.clock)
   }
 
@@ -181,7 +191,7 @@ export class Backups {
         result: v.object({ ...Report.entries, replaces: Names, stays: Names, basis: v.string() }),
         handle: async (args, call) => {
           if ((args.workload ?? args.tenant) === undefined) throw backupError('say which workload or tenant is to be restored')
-          const from = await this.#from(args, call.signal)
+          const from = await this.#from(args, call.signal, true)
           const restore = (place: Place, job: Job): Promise<InPlaceReport> =>
             restoreFrom(place, { ...wantedBy(this.#parts, args), asker: askerOf(this.#parts) }, async (backup) => {
               const replace = (): Promise<InPlaceOutcome> => restoreInPlace(this.#parts, backup, args, { ...call, signal: job.signal })
@@ -204,7 +214,7 @@ export class Backups {
         result: Report,
         handle: async ({ workload, as = workload, handedOver, rights, ...args }, call) => {
           if (workload === undefined && as !== undefined) throw backupError(`say which workload is to become ${as}`)
-          const from = await this.#from(args, call.signal)
+          const from = await this.#from(args, call.signal, true)
           const restore = async (place: Place, backup: OpenBackup, options: Job & Progress): Promise<BackupReport> => {
             const { workloads, notes: ofMachines } = await this.#turns.run(options, WORKLOADS, () =>
               workload === undefined || as === undefined
@@ -276,7 +286,8 @@ export class Backups {
         swept = { bases: bases().join(), atMs: store.clock.nowMs() }
         await this.#cleaning.run(() => deleteUnusedBases(node.backups.directory, bases(), swept.atMs)).catch(report)
       }
-      await pause(running.size > 0 || specs.some(isOwn))
+      const hasAttempts = await this.#attempts.failInterrupted().catch(report)
+      await pause(hasAttempts !== false || running.size > 0 || specs.some(isOwn))
     }
     await this.#turns.idle()
   }
@@ -326,30 +337,34 @@ export class Backups {
       const found: Findings = { tenant: order.tenant }
       const { spec } = order
       const created = spec && createdAt(store, spec)
+      // A schedule needs no note: it is still due, and so begins again at once.
+      const isOrdered = kind === 'backup' && job.scheduleKey === undefined
+      using begun = isOrdered
+        ? await this.#attempts.begin({ who, place: place.name, tenant: order.tenant, schedule: spec?.name })
+        : undefined
       const record = async (done: BackupReport | undefined, error?: string): Promise<void> => {
-        const { subject, tenant } = found
+        const { subject, tenant, withoutAuthority } = found
         const time = new Date(store.clock.nowMs()).toISOString()
-        const put = (of: 'backup' | 'drill' | 'spec', name: string | undefined): TransactionStep => {
-          const written = done && { place: place.name, jurisdiction: order.jurisdiction, auditHead: done.auditHead }
-          const outcome = { time, place: place.name, id: done?.id, error, spec: spec && digestOf(JSON.stringify(spec)) }
-          const former = of === 'spec' && spec ? outcomeOf(store, spec) : lastOutcome(store, of, name)
-          const manual = spec && former?.spec === undefined && { succeededManually: former?.succeeded }
-          const success = done && { succeeded: time, written, withoutAuthority: found.withoutAuthority }
-          return putLive(outcomeKey(of, name), { ...former, ...outcome, ...manual, ...success })
-        }
+        const written = done && { place: place.name, jurisdiction: order.jurisdiction, auditHead: done.auditHead }
+        const outcome = { time, place: place.name, id: done?.id, error, ...(done && { succeeded: time, written, withoutAuthority }) }
         const what = `backup.${kind === 'backup' ? 'run' : kind}`
         const entry = { who, what, subject, details: { place: place.name, id: done?.id, tenant }, error }
-        if (kind === 'restore' || signal.aborted) return audit.record(entry)
-        // What was deleted meanwhile gets no outcome, and neither does a namesake that has taken its place.
+        // A namesake that has taken the place of the spec gets no outcome.
+        const isGone = spec !== undefined && createdAt(store, spec) !== created
+        // A backup that was complete before it was cancelled is the newest one.
+        const hasOutcome = kind !== 'restore' && (done !== undefined || !signal.aborted)
         const steps = [
-          ...(tenant === undefined || kind === 'drill' || store.get(`specs/tenant/${tenant}`) ? [put(kind, tenant)] : []),
-          ...(spec && createdAt(store, spec) === created ? [put('spec', spec.name)] : []),
+          ...(hasOutcome ? outcomeSteps(store, { kind, tenant, spec, isGone }, outcome) : []),
+          ...(begun && (hasOutcome || !store.closing.aborted) ? [deleteLive(begun.key)] : []),
         ]
         await (steps.length > 0 ? audit.apply([entry], steps) : audit.record(entry))
       }
       try {
         const result = await work(place, { ...job, onPart: (part) => emit({ event: 'part', part }) }, found)
+        const former = kind === 'restore' ? undefined : spec ? outcomeOf(store, spec) : lastOutcome(store, kind, found.tenant)
         await record(result).catch(report)
+        if (former?.error !== undefined && job.scheduleKey === undefined && (spec || former.spec === undefined))
+          await this.#attempts.withdrawn(former.error, signal)
         return result
       } catch (error) {
         await record(undefined, messageOf(error).slice(0, 1000)).catch(report)
@@ -388,19 +403,24 @@ export class Backups {
     })
   }
 
-  /** The place that was given, or else that of the backup which is named, or else that of the spec, or else that of the last backup. */
-  async #from({ at, from, tenant, workload }: Order & Wanted, signal: AbortSignal): Promise<string> {
+  /** The place that was given, or else that of the backup which is named, or else that of the spec, or else that of the last success. */
+  async #from({ at, from, tenant, workload }: Order & Wanted, signal: AbortSignal, isRestore = false): Promise<string> {
     if (from !== undefined) return from
     const { store } = this.#parts
-    const usual = (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(store, 'backup', tenant)?.place
+    const spec = await this.#onlySpec(tenant, signal)
+    const outcome = lastOutcome(store, 'backup', tenant)
+    const newest = placeOfSuccess(outcome)
     // The advice for a tenant's lost workload has only the time. A spec's place may have a password, which its name lacks.
     const last = workload === undefined ? undefined : lastBackupOf(store, workload)
     const named = at !== undefined && [last?.time, last?.damage?.next].includes(at) ? last?.place : undefined
     const nameOf = (to: string): string => new Place(to, { work: this.#parts.node.backups.directory, signal }).name
-    const place = named === undefined ? usual : (this.#specs().find(({ to }) => nameOf(to) === named)?.to ?? named)
+    if (isRestore && at === undefined && spec && newest !== undefined && newest !== nameOf(spec.to))
+      throw backupError(`the newest backup is in ${newest}, but the spec ${spec.name} writes to ${nameOf(spec.to)}: choose with --from`)
+    const place = named === undefined ? (spec?.to ?? newest) : (this.#specs().find(({ to }) => nameOf(to) === named)?.to ?? named)
     if (place !== undefined) return place
+    if (outcome) throw backupError('this cluster knows of no backup that has succeeded: say where one is with --from')
     // The cluster's backup is not taken unasked, since a deleted tenant may have newer ones of its own.
-    const whole = tenant === undefined ? undefined : lastOutcome(store, 'backup')?.written?.place
+    const whole = tenant === undefined ? undefined : placeOfSuccess(lastOutcome(store, 'backup'))
     const what = tenant === undefined ? 'has taken no backup' : `knows of no backups of the tenant ${tenant} alone`
     throw backupError(`this cluster ${what}: say where they are with --from${whole ? `. Those of the whole cluster are in ${whole}` : ''}`)
   }

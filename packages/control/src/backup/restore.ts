@@ -7,7 +7,7 @@ import { keepLoss, lostWorkloads } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { workloadsOf } from '../loop/spec-names.js'
 import { AuditLog } from '../store/audit-log.js'
-import { lastBackupOf } from '../store/backup-outcomes.js'
+import { BEGUN, lastBackupOf } from '../store/backup-outcomes.js'
 import { COPIES, some } from '../store/leftovers.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
@@ -48,6 +48,7 @@ const OF_OLD_CLUSTER = [
   `${LIVE}calls/`,
   `${LIVE}settings/`,
   `${LIVE}machines/`,
+  LIVE + BEGUN,
 ]
 const SPECS = `${LIVE}specs/`
 const NODE_SPECS = `${SPECS}node/`

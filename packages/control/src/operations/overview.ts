@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import type { Problems } from '../loop/problems.js'
-import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
+import { outcomesOf, placeOfSuccess, schedulesOf } from '../store/backup-outcomes.js'
 import { isOwnName } from '../tenants/rules.js'
 import { Status } from './read-status.js'
 
@@ -36,6 +36,7 @@ const Backup = v.object({
   place: v.string(),
   time: Maybe,
   succeeded: Maybe,
+  succeededIn: Maybe,
   error: Maybe,
   isOverdue: v.optional(v.boolean()),
 })
@@ -78,12 +79,13 @@ export function overviewOperation(parts: Parts, election: Election, problems: Pr
 function backupsOf({ contents, store }: Parts): readonly v.InferOutput<typeof Backup>[] {
   const scheduled = schedulesOf(store, contents.specs()).map(({ spec: { name, tenant, to }, last, isOverdue }) => {
     const { time, succeeded, error, place = to } = last ?? {}
-    return { kind: 'backup' as const, schedule: name, tenant, place, time, succeeded, error, isOverdue }
+    return { kind: 'backup' as const, schedule: name, tenant, place, time, succeeded, succeededIn: placeOfSuccess(last), error, isOverdue }
   })
   const manual = (['backup', 'drill'] as const).flatMap((kind) =>
-    outcomesOf(store, kind).flatMap(([tenant, { spec, place, time, succeeded, error }]) =>
-      spec === undefined ? [{ kind, tenant, place, time, succeeded, error }] : [],
-    ),
+    outcomesOf(store, kind).flatMap(([tenant, last]) => {
+      const { spec, place, time, succeeded, error } = last
+      return spec === undefined ? [{ kind, tenant, place, time, succeeded, succeededIn: placeOfSuccess(last), error }] : []
+    }),
   )
   return [...scheduled, ...manual]
 }

@@ -1,4 +1,5 @@
 import type { LastBackup } from '@dwcp/core'
+import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import type { StoredSpec } from '../plan/plan-types.js'
 import { digestOf } from '../specs/modules.js'
@@ -73,6 +74,51 @@ export function lastOutcome(store: Store, kind: 'backup' | 'drill' | 'spec', nam
   const stored = store.get(outcomeKey(kind, name))?.value
   return v.is(Schema, stored) ? stored : undefined
 }
+
+/** Where the last one that has succeeded is. The `place` of an outcome is that of the last attempt, which may have failed. */
+export const placeOfSuccess = (last: Outcome | undefined): string | undefined =>
+  last?.error === undefined ? last?.place : last.written?.place
+
+/** The steps that store how a backup or a drill has ended, for its tenant or the cluster, and for its spec unless that `isGone`. */
+export function outcomeSteps(
+  store: Store,
+  of: {
+    readonly kind: 'backup' | 'drill'
+    readonly tenant: string | undefined
+    readonly spec: BackupSpec | undefined
+    readonly isGone?: boolean
+  },
+  ended: Outcome,
+  replaces: (former: Outcome | undefined) => boolean = () => true,
+): readonly TransactionStep[] {
+  const { isGone, kind, spec, tenant } = of
+  const put = (key: string, former: Outcome | undefined): readonly TransactionStep[] => {
+    const manual = spec && former?.spec === undefined && { succeededManually: former?.succeeded }
+    const outcome = { ...former, id: undefined, error: undefined, ...ended, spec: spec && digestOf(JSON.stringify(spec)), ...manual }
+    return replaces(former) ? [putLive(key, outcome)] : []
+  }
+  // What was deleted meanwhile gets no outcome.
+  const hasOwner = tenant === undefined || kind === 'drill' || store.get(`specs/tenant/${tenant}`) !== undefined
+  return [
+    ...(hasOwner ? put(outcomeKey(kind, tenant), lastOutcome(store, kind, tenant)) : []),
+    ...(spec && !isGone ? put(outcomeKey('spec', spec.name), outcomeOf(store, spec)) : []),
+  ]
+}
+
+/** Below this, each ordered backup has a note from its start until its outcome is stored. */
+export const BEGUN = 'backups/begun/'
+
+/** A backup that has no outcome yet. */
+export interface Begun extends Pick<Outcome, 'place' | 'time'> {
+  readonly node: string
+  readonly who: string
+  readonly tenant?: string | undefined
+  readonly schedule?: string | undefined
+}
+
+const BegunSchema = v.object({ time: v.string(), place: v.string(), node: v.string(), who: v.string(), tenant: Maybe, schedule: Maybe })
+
+export const begunBackups = (store: Store): ReadonlyMap<string, Begun> => store.valuesUnder(BEGUN, BegunSchema)
 
 /** Below this, each workload has the newest backup that holds it. Older versions neither read nor delete these keys. */
 export const LAST_BACKUPS = 'backups/workload/'

@@ -44,7 +44,7 @@ export function Backups({ view: { overview } }: { readonly view: View }): VNode 
   const empty = backups === undefined ? '' : backups.length === 0 && 'No backup was taken yet. Try: dwcp backup run --to DIRECTORY'
   return (
     <Panel title="Backups" failure={overview.failure} empty={empty}>
-      <Table columns={['Schedule', 'State', 'Of', 'Last success', 'Last attempt', 'Place']}>
+      <Table columns={['Schedule', 'State', 'Of', 'Last success', 'Last attempt']}>
         {backups?.slice(0, MAX_ROWS).map((backup) => (
           <tr key={JSON.stringify([backup.kind, backup.schedule, backup.tenant])}>
             <td>{backup.schedule === undefined ? `a ${backup.kind} by hand` : <b>{backup.schedule}</b>}</td>
@@ -52,10 +52,11 @@ export function Backups({ view: { overview } }: { readonly view: View }): VNode 
               <State state={stateOf(backup)} />
             </td>
             <td>{backup.tenant ?? 'the cluster'}</td>
-            <td>{backup.succeeded === undefined ? 'never' : <Time at={backup.succeeded} asAge />}</td>
-            <td>{backup.time === undefined ? '—' : <Time at={backup.time} />}</td>
             <td class="prose">
-              <code>{backup.place}</code>
+              {backup.succeeded === undefined ? 'never' : <Time at={backup.succeeded} asAge />} <code>{backup.succeededIn}</code>
+            </td>
+            <td class="prose">
+              {backup.time === undefined ? '—' : <Time at={backup.time} />} <code>{backup.place}</code>
               {backup.error && <p class="gone toned">{backup.error}</p>}
             </td>
           </tr>

@@ -12,6 +12,19 @@ const VERBS = new Map([
   ['jobs.cancel', 'cancel'],
 ])
 const CANCELLED = ['ERR_CLI_INTERRUPTED', 'ERR_CORE_CANCELLED']
+/** What the codes mean with which orders commonly fail. */
+const MEANINGS = new Map([
+  ['ERR_OWNERSHIP_EPOCH', 'the name was taken, or the workload had moved or was replaced'],
+  ['ERR_CORE_UNKNOWN_WORKLOAD', 'no such workload was running'],
+  ['ERR_CORE_UNKNOWN_NODE', 'the fleet had no such node'],
+  ['ERR_CORE_NO_ROOM', 'no node could take the workload'],
+  ['ERR_CORE_NO_ANSWER', 'a node did not answer'],
+  ['ERR_CORE_DENIED', 'the caller lacked the right'],
+  ['ERR_CORE_DATA_AT_RISK', 'it could have lost data'],
+  ['ERR_CORE_SNAPSHOT', 'the snapshot or its name was refused'],
+  ['ERR_MACHINE_SNAPSHOT', 'the snapshot or its name was refused'],
+  ['ERR_MIGRATION_NOT_CONVERGING', 'the workload could not be copied within its downtime'],
+])
 
 /** Shows records of the audit log, the newest first. */
 export function Decisions({ view, polled }: { readonly view: View; readonly polled: Polled<Answer<'audit.list'>> }): VNode {
@@ -53,5 +66,8 @@ function textOf({ details = {}, error, why }: Answer<'audit.list'>['records'][nu
   const course = what === 'move' && to !== undefined ? `${from === undefined ? '' : ` from ${from}`} to ${to}` : ''
   if (error === undefined) return course && from !== undefined && node !== undefined ? `It moves${course}: ${why}` : why
   if (CANCELLED.includes(error)) return `The ${course ? 'move' : 'command'}${course} was cancelled.`
-  return course ? `The move${course} has failed: ${error}` : error
+  const failed = `The ${course ? 'move' : 'command'}${course} has failed`
+  if (MEANINGS.has(error)) return `${failed}, since ${MEANINGS.get(error)} (${error}).`
+  if (/^[A-Z][A-Z\d_]+$/.test(error)) return `${failed} with the error code ${error}.`
+  return course ? `${failed}: ${error}` : error
 }

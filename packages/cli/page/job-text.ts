@@ -24,9 +24,11 @@ export function progressText(migration: NonNullable<FleetWorkload['migration']>)
 const migrationOf = ({ node, state, workload }: Job, fleet: FleetView): FleetWorkload | undefined =>
   state === 'running' ? fleet.workloads.find((one) => one.id === workload && one.node === node && one.migration) : undefined
 
-/** Says where a job takes its workload, or else which snapshot it is about. */
+/** Says where a job takes its workload, how a backup is restored, or else which snapshot it is about. */
 export function courseOf(job: Job, fleet: FleetView): string {
   const { args, kind, node, result } = job
+  if (job.operation === 'backup.restore-in-place') return 'in place, from a backup'
+  if (job.operation === 'backup.restore') return `${textIn(args['as']) === undefined ? '' : `as ${textIn(args['as'])}, `}from a backup`
   if (kind !== 'move' && kind !== 'failover') return job.workload === undefined ? '' : (textIn(result?.['name'] ?? args['name']) ?? '')
   return `${textIn(args['from']) ?? node} → ${textIn(result?.['to'] ?? migrationOf(job, fleet)?.migration?.to ?? args['to'])}`
 }

@@ -1,7 +1,7 @@
 import type { Job } from '@dwcp/core'
 import type { VNode } from 'preact'
 import { api } from './connection.js'
-import { courseOf, sentencesOf, stateOfJob } from './job-text.js'
+import { courseOf, sentencesOf, stateOfJob, textIn } from './job-text.js'
 import { cancelOrder } from './order-dialog.js'
 import { usePaged } from './paging.js'
 import { Panel } from './panel.js'
@@ -98,6 +98,8 @@ function Timeline({ view, jobs }: { readonly view: View; readonly jobs: readonly
 function Entry({ view, job }: { readonly view: View; readonly job: Job }): VNode {
   const { id, kind, node, startedMs, user, workload } = job
   const state = stateOfJob(job)
+  const uid = textIn(job.result?.['uid'] ?? job.args['uid'])
+  const isOfFormer = uid !== undefined && view.rows.some((row) => row.name === workload && (row.uid ?? uid) !== uid)
   const tone = kind === 'loss' ? 'gone' : kind === 'failover' ? 'suspect' : TONES[state]
   const mayCancel = state === 'running' && view.isLive && (workload === undefined ? view.mayDrain : view.mayDeploy(workload))
   return (
@@ -115,6 +117,7 @@ function Entry({ view, job }: { readonly view: View; readonly job: Job }): VNode
         <span class="muted end">{state === 'running' ? <Elapsed sinceMs={startedMs} /> : <Time at={startedMs} />}</span>
       </p>
       <p class={state === 'failed' ? 'toned' : 'muted'}>{sentencesOf(job, view.fleet).join(' ')}</p>
+      {isOfFormer && <p class="muted">This job concerned a former workload of that name.</p>}
       {mayCancel && (
         <p>
           <button

@@ -72,6 +72,13 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
     await page.keyboard.type('till\n')
     await see('dialog', 'The lost state of till is given up')
     expect(node.workloads().flatMap(({ id, state }) => (state === 'ended' ? [] : [id]))).toEqual(['cart'])
+
+    await page.keyboard.press('Escape')
+    await dwcp('backup', 'restore', '--workload', 'cart', '--as', 'cart2', '--yes')
+    await expect(node.operations.call('end', { workload: 'cart', uid: 'former' })).rejects.toMatchObject({ code: 'ERR_OWNERSHIP_EPOCH' })
+    await page.goto(`${page.url().split('#')[0]}#/workloads/cart`)
+    await see('[aria-label=Jobs]', /restore cart as cart2, from a backup succeeded.*restore cart in place, from a backup succeeded/)
+    await see('[aria-label=Decisions]', 'has failed, since the name was taken, or the workload had moved or was replaced')
   })
 
   test('a workload has a page, on which a deployer rolls it back, stops, starts and deletes it, and a viewer does nothing', async () => {

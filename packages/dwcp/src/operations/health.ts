@@ -190,7 +190,7 @@ function downProblem({ id, node, status }: DownWorkload, badReplicas: readonly s
 /** Only an owner reports its replicas. Without one, they are asked why they do not take over. */
 async function badReplicasOf({ id }: DownWorkload, parts: OperationParts): Promise<readonly string[]> {
   const { context, fleet, node } = parts
-  const keepers = (node.ownership.known(id)?.keepers ?? []).filter((one) => one === node.id || fleet.view.isAlive(one))
+  const keepers = (parts.runtime.ownership.known(id)?.keepers ?? []).filter((one) => one === node.id || fleet.view.isAlive(one))
   const ask = (keeper: NodeId) =>
     unlessLate(context.clock, REPLICAS_ASKED.withinMs, copyOn(keeper, id, { ...parts, signal: context.closing }))
   return (await Promise.all(keepers.map(ask))).flatMap((copy) =>

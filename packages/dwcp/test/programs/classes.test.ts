@@ -114,7 +114,7 @@ test('objects are spread over shards, which run, upgrade and end together, and n
   expect([...running(a), ...running(b)]).toEqual([])
 
   // The client still expects three shards, and must not make an object in two of them.
-  await a.run(module, { id: 'shop', shards: 2 })
+  await a.run(module, { id: 'shop', shards: 2, durable: true })
   await sellAll()
   expect(await Promise.all(NAMES.map((name) => b.program<Shop>('shop', name).sell('tea')))).toEqual(NAMES.map(() => 3))
   await a.migrate('shop~1', b.address)
@@ -266,8 +266,7 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
   await shop.load(`http://${host}/again`)
   expect(keys.map((key) => key === keys[0])).toEqual([true, true, false])
   const closed = await stage.node('c')
-  await b.migrate('shop', closed.address)
-  await expect(shop.load(`http://${host}/`)).rejects.toThrow('fetch may not reach')
+  await expect(b.migrate('shop', closed.address)).rejects.toThrow("which that node's --allow-fetch lacks")
 })
 
 test('the functions of the application get and give values, take turns, and end in time', async () => {

@@ -4,8 +4,7 @@ import { MAX_ZERO_BYTES, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { HeldImages } from '../../kinds/held-images.js'
-import { MAX_DISK_IMAGE_BYTES } from '../../kinds/image-file.js'
-import { MACHINE_KIND } from '../../kinds/kind-names.js'
+import { maxUploadBytes } from '../../kinds/upload-limit.js'
 import { membersOf } from '../../membership/group-members.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
 import { Base64, Count, Flag } from './schemas.js'
@@ -14,8 +13,6 @@ export const Digest: v.GenericSchema<string> = v.pipe(
   v.string(),
   v.regex(/^[0-9a-f]{64}$/, 'it must be a SHA-256 in 64 small hexadecimal digits'),
 )
-/** The largest container image. */
-const MAX_TAR_BYTES = 4 * 2 ** 30
 const Piece = v.object({
   digest: Digest,
   lengthBytes: v.pipe(Count, v.minValue(1)),
@@ -91,10 +88,7 @@ async function take(
   { data, isDisk, zeroBytes, ...piece }: v.InferOutput<typeof Piece>,
   context: OperationContext,
 ): Promise<{ receivedBytes: number }> {
-  const { kinds } = context.context
-  // The image may be for another node, but only a node that runs its kind gives it room.
-  const { maxImageBytes = 0 } = piece.isModule ? kinds.require() : kinds.require(MACHINE_KIND)
-  const maxBytes = Math.min(maxImageBytes, isDisk ? MAX_DISK_IMAGE_BYTES : MAX_TAR_BYTES)
+  const maxBytes = maxUploadBytes(context.context.kinds, piece.isModule ? 'module' : isDisk ? 'disk' : 'container')
   if (piece.lengthBytes > maxBytes)
     throw new RangeError(`${piece.isModule ? 'a module' : 'an image'} may have ${maxBytes} bytes, not ${piece.lengthBytes}`)
   if (zeroBytes && data !== '') throw new RangeError('a piece has "data" or "zeroBytes", not both')

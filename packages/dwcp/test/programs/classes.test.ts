@@ -267,6 +267,8 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
   expect(keys.map((key) => key === keys[0])).toEqual([true, true, false])
   const closed = await stage.node('c')
   await expect(b.migrate('shop', closed.address)).rejects.toThrow("which that node's --allow-fetch lacks")
+  await closed.run(module, { id: 'other' })
+  await expect(closed.program<Shop>('other').load(`http://${host}/`)).rejects.toThrow('fetch may not reach')
 })
 
 test('the functions of the application get and give values, take turns, and end in time', async () => {

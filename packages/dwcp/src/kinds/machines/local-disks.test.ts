@@ -25,7 +25,7 @@ test('disks that get a new generation while a look is busy with others are not t
     clock,
     options: { id: 'a', dataDirectory },
     kinds: { drivers: [driver], find: () => driver },
-    table: new Set(),
+    table: { has: () => false, find: () => undefined, names: () => [] },
     room: { needsOf: () => ({}) },
     ownership: { known: () => undefined },
     migrator: { arrival: () => undefined, phase: () => undefined, keepsStandby: () => false },

@@ -15,8 +15,10 @@ export interface Order {
   readonly subject: string
   /** Says what it would do. An order with neither this nor `fields` is given without a question. */
   readonly preview?: () => Promise<readonly string[]>
-  /** The controls of its form. */
-  readonly fields?: (view: View) => VNode
+  /** The controls of its form. They get what the form had when the order was refused. */
+  readonly fields?: (view: View, refused?: FormData) => VNode
+  /** Whether the form comes back after a failure, so that the user can correct what was typed. */
+  readonly keepsForm?: boolean
   /** Whether it deletes state. The user must then type the name of its subject. */
   readonly destroysState?: boolean
   /** Says what it waits for, and for how long at most. */
@@ -36,6 +38,7 @@ interface Progress {
   readonly running?: { readonly key: string; readonly sinceMs: number }
   readonly outcome?: readonly string[]
   readonly failure?: string
+  readonly refused?: FormData
 }
 
 const FOLLOW_MS = 500
@@ -88,16 +91,17 @@ export function OrderDialog({ view, order, onClose }: { readonly view: View; rea
   const { verb, subject, preview, fields, destroysState = false } = order
   const dialog = useRef<HTMLDialogElement>(null)
   const [closed] = useState(() => new AbortController())
-  const [{ effects, running, outcome, failure }, setProgress] = useState<Progress>(fields && !preview ? { effects: [] } : {})
+  const [{ effects, running, outcome, failure, refused }, setProgress] = useState<Progress>(fields && !preview ? { effects: [] } : {})
   const [typed, setTyped] = useState('')
   const fail = (error: unknown): void => setProgress({ failure: messageOf(error) })
   const give = (form: FormData): void => {
     // A page beyond loopback is no secure context, and so has no `randomUUID`.
     const key = crypto.getRandomValues(new Uint32Array(4)).join('-')
     setProgress({ running: { key, sinceMs: Date.now() } })
+    const askAgain = (error: unknown): void => setProgress({ effects: effects ?? [], failure: messageOf(error), refused: form })
     const given = order
       .give({ form, key, options: { signal: closed.signal, keepsJob: true } })
-      .then((text) => setProgress({ outcome: [text].flat() }), fail)
+      .then((text) => setProgress({ outcome: [text].flat() }), order.keepsForm ? askAgain : fail)
     void given.then(refresh)
   }
   useLayoutEffect(() => {
@@ -151,7 +155,7 @@ export function OrderDialog({ view, order, onClose }: { readonly view: View; rea
             {job || !order.isJob ? ', and goes on if you close this.' : '.'}
           </p>
         )}
-        {effects && fields?.(view)}
+        {effects && fields?.(view, refused)}
         {effects && destroysState && (
           <label>
             Type <b>{subject}</b> to confirm

@@ -51,13 +51,23 @@ function takeOrder(row: WorkloadRow): Order {
     subject: `of ${row.name}`,
     isJob: true,
     preview: async () => ['A snapshot has the disks of this moment, and no memory. It has one copy, so it is no backup.'],
-    fields: () => (
+    keepsForm: true,
+    fields: (_view, refused) => (
       <>
         <label>
-          Name <input type="text" name="name" placeholder="the time in UTC" autocomplete="off" spellcheck={false} />
+          Name{' '}
+          <input
+            type="text"
+            name="name"
+            defaultValue={textIn(refused?.get('name'))}
+            placeholder="the time in UTC"
+            autocomplete="off"
+            spellcheck={false}
+          />
         </label>
         <label>
-          Description <input type="text" name="description" maxLength={256} autocomplete="off" />
+          Description{' '}
+          <input type="text" name="description" defaultValue={textIn(refused?.get('description'))} maxLength={256} autocomplete="off" />
         </label>
       </>
     ),

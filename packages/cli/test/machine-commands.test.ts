@@ -51,7 +51,8 @@ test.skipIf(problem !== undefined)(
     expect((await b.dwcp('drain')).stdout).toMatch(/db runs on \S+-machines/)
     await expect.poll(async () => (await c.dwcp('fleet')).stdout, WAIT).toMatch(/db +\S+-machines/)
     expect(await c.dwcp('end', 'db')).toMatchObject({ status: 0 })
-    expect(processesIn(home)).toEqual([])
+    // The QEMU that the guest has left stays until its baseline is made.
+    await expect.poll(() => processesIn(home), WAIT).toEqual([])
   },
 )
 

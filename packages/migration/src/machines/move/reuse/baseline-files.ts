@@ -22,6 +22,8 @@ export class BaselineFiles {
   readonly #directory: string
   readonly #budgetBytes: number
   readonly #turns = new SerialQueue()
+  /** The baselines that are planned, and have not begun. */
+  readonly #planned = new Map<WorkloadId, object>()
 
   constructor(directory: string, budgetBytes: number = DEFAULT_BASELINE_SPACE_BYTES) {
     this.#directory = directory
@@ -37,17 +39,11 @@ export class BaselineFiles {
     return existsSync(path) ? { path, hints: hintsFor(path) } : undefined
   }
 
-  /** Copies as much of a memory as there is room for. */
-  keep(id: WorkloadId, { pages, source }: Pick<LeftMemory, 'pages' | 'source'>, signal: AbortSignal): Promise<void> {
-    return this.#turns.run(async () => {
-      const { file, hints, roomPages } = await this.#create(id, pages.length)
-      await using _file = file
-      const sink = fileSink(file.fd, { offsetBytes: 0, lengthBytes: ((pages.at(-1) ?? 0) + 1) * PAGE_BYTES, isBlank: true })
-      // The other cores stay with the workloads that run here.
-      for await (const run of copyRuns(source, sink, { pages: pages.subarray(0, roomPages), threads: 1, signal }))
-        await hints.notePages({ pages: run.pages, placed: run.hashes })
-      await writeHints()
-    })
+  /** Returns a function that copies as much of a memory as there is room for, unless the machine has been forgotten since. */
+  plan(id: WorkloadId): (memory: Pick<LeftMemory, 'pages' | 'source'>, signal: AbortSignal) => Promise<void> {
+    const plan = {}
+    this.#planned.set(id, plan)
+    return (memory, signal) => this.#turns.run(async () => (this.#planned.get(id) === plan ? this.#keep(id, memory, signal) : undefined))
   }
 
   /** @param wantedPages - How many pages may come. */
@@ -72,9 +68,20 @@ export class BaselineFiles {
 
   /** Deletes the baselines of these machines, and the hints of all disks that are gone. */
   async forget(ids: readonly WorkloadId[]): Promise<void> {
+    for (const id of ids) this.#planned.delete(id)
     await sweepHints(this.#directory)
     const names = new Set(await readdir(cacheOf(this.#directory)).catch(() => []))
     for (const path of ids.map((id) => this.#pathOf(id))) if (names.has(basename(path))) await remove(path)
+  }
+
+  async #keep(id: WorkloadId, { pages, source }: Pick<LeftMemory, 'pages' | 'source'>, signal: AbortSignal): Promise<void> {
+    const { file, hints, roomPages } = await this.#create(id, pages.length)
+    await using _file = file
+    const sink = fileSink(file.fd, { offsetBytes: 0, lengthBytes: ((pages.at(-1) ?? 0) + 1) * PAGE_BYTES, isBlank: true })
+    // The other cores stay with the workloads that run here.
+    for await (const run of copyRuns(source, sink, { pages: pages.subarray(0, roomPages), threads: 1, signal }))
+      await hints.notePages({ pages: run.pages, placed: run.hashes })
+    await writeHints()
   }
 
   /** Makes an empty baseline. The oldest others make room for it, and half of the disk's free space always stays. */

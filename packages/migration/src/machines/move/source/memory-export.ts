@@ -128,12 +128,13 @@ export class MemoryExport implements Disposable {
       const pages = list()
       return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : { pages, source }
     }
+    const keep = this.#baselines.plan(this.#record.id)
     return {
       get pages() {
         return list()
       },
       source,
-      keep: (signal) => this.#baselines.keep(this.#record.id, { pages: list(), source }, signal),
+      keep: (signal) => keep({ pages: list(), source }, signal),
     }
   }
 

@@ -119,9 +119,11 @@ describe('ownership by journals', () => {
     await b.ownership.transfer('w', 2, 'a')
     await a.ownership.end(await a.ownership.activate(await back), 'finished')
     await a.ownership.activate(await a.ownership.create('w'))
-    const again = expectFrom(b, 'a', 1)
-    expect(await a.ownership.transfer('w', 1, 'b')).toMatchObject({ owner: 'b', epoch: 2 })
-    expect(await again).toMatchObject({ owner: 'b', epoch: 2 })
+    // The epochs go on, so that a late order for the former one does not fit.
+    await expect(a.ownership.transfer('w', 1, 'b')).rejects.toMatchObject({ code: 'ERR_OWNERSHIP_EPOCH' })
+    const again = expectFrom(b, 'a', 4)
+    expect(await a.ownership.transfer('w', 4, 'b')).toMatchObject({ owner: 'b', epoch: 5 })
+    expect(await again).toMatchObject({ owner: 'b', epoch: 5 })
   })
 
   test('says why it was refused: there is another one', async () => {

@@ -6,7 +6,6 @@ import {
   DwcpError,
   type HostedWorkload,
   type LinkId,
-  LOST_WITH_PROCESS,
   type Logger,
   type NodeId,
   type OwnershipLedger,
@@ -165,7 +164,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     const uid = group ? undefined : uids.own(workload, grant.epoch)
     const loss = isCopyLost ? lossOf(grant, `${workload} is ${LOST_IN_WORDS}`, uid) : lossIn(grant, uid)
     if (loss === undefined) return
-    if (grant.ended !== LOST_WITH_PROCESS) return context.jobs.noteIncident(loss)
+    if (isCopyLost) return context.jobs.noteIncident(loss)
     // A machine boots again from its disks. Disks that cannot be read are a problem of the node, and no proof of a loss.
     Promise.all(kinds.drivers.map(async ({ disks }) => disks?.find(workload)))
       .then((found) => found.some((one) => one && one.standing !== 'copy' && one.sizeBytes > 0) || context.jobs.noteIncident(loss))

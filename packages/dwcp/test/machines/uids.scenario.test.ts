@@ -100,6 +100,7 @@ test('where two fleets have become one, no order for a machine that is off reach
     await expect(order(e, name, { name: 'of-f', ...args })).rejects.toMatchObject(refusal('ambiguous'))
     await expect(order(e, name, { name: 'of-f', uid, ...args })).rejects.toMatchObject(refusal('other-uid'))
   }
+  await expect(order(e, 'snapshot.restore', { name: 'of-f', uid: uidOfF() })).rejects.toMatchObject(refusal('name-taken'))
   await stop(e)
   await expect.poll(() => e.node.fleet.workloads().map(({ id }) => id), SOON).toEqual(['store', 'vm'])
   await expect(order(e, 'end')).rejects.toMatchObject(refusal('off'))

@@ -219,6 +219,11 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
     const record = await local.read(workload)
     if (record?.standing !== 'own') throw gone()
     requireExpected({ workload, uid: order.uid }, { node: node.id, uid: uidOfDisks(record) })
+    const namesake = fleet.view.workloads().find(({ id, uid }) => id === workload && uid !== undefined && uid !== uidOfDisks(record))
+    if (!record.isOff && context.group === undefined && namesake !== undefined) {
+      const why = `${workload} could not boot again while another workload of that name runs on ${namesake.node}: stop one of them first`
+      throw snapshotError(workload, 'name-taken', why)
+    }
     signal.throwIfAborted()
     former = record
     local.restoring.add(workload)

@@ -26,11 +26,16 @@ let digest = ''
 const admin = new ControlClient((...call) => node.operations.call(...call))
 const local = (...words: readonly string[]) => run(...words, '--dir', join(home, 'a'))
 
-/** Gives the status and the whole body, with all events. */
+/** Gives the status and the whole body, with all events. The changes of the fleet have no end, and are read up to their whole state. */
 async function send(token: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<string> {
   const sent = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }
   const response = await fetch(api + path, { ...sent, headers: { authorization: `Bearer ${tokens.get(token)}`, ...headers } })
-  return `${response.status} ${await response.text()}`
+  let text = ''
+  for await (const part of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += part
+    if (/"isWhole":true.*\n\n/.test(text)) break
+  }
+  return `${response.status} ${text}`
 }
 const pathOf = (workload: string, rest: string): string => `/v1/workloads/${encodeURIComponent(workload)}/${rest}`
 const callCart = (method: string, ...args: readonly unknown[]): Promise<string> =>
@@ -106,6 +111,9 @@ interface Aim {
   readonly digest: string
 }
 
+/** The id of a job of bank, without its tenant. */
+let jobOfBank = ''
+
 /** For each operation that tenants may call, the arguments with which one could aim at another. */
 const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'program.put': (aim) => [{ digest: aim.digest, part: 0, parts: 2, bytes: btoa('junk') }],
@@ -155,6 +163,22 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   losses: ({ name }) =>
     ['end', 'delete', 'revive', 'revert', 'force-disks', 'blank-disks', 'delete-disks'].map((step) => ({ workload: name, step })),
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
+  'fleet.records': ({ name }) => [{}, { workloads: [name] }, { workloads: [`${name}~1`] }, { nodes: ['a'] }],
+  'fleet.changes': () => [{}],
+  'jobs.list': ({ name }) => [{}, { workload: name }, { node: 'a' }],
+  ...Object.fromEntries(
+    ['jobs.get', 'jobs.wait', 'jobs.cancel'].map((operation) => [
+      operation,
+      ({ name, tenant }: Aim) => [
+        { id: `${tenant}/${jobOfBank}` },
+        { id: `shop/${jobOfBank}` },
+        { id: jobOfBank },
+        { key: 'move', workload: name },
+      ],
+    ]),
+  ),
+  'kv.renew-lock': ({ name }) => [{ name, holder: '1' }],
+  'kv.release-lock': ({ name }) => [{ name, holder: '1' }],
   whoami: () => [{}],
   'control.overview': () => [{}],
   ...Object.fromEntries(
@@ -176,6 +200,9 @@ test('no operation, in any role, lets a tenant learn or change anything of anoth
   // This gives kv.changes something to answer with.
   await send('shop admin', '/v1/kv.put', { key: 'shop/key' })
   await send('shop admin', '/v1/kv.delete', { key: 'shop/key' })
+  await expect(node.operations.call('fleet-migrate', { workload: 'bank/vault', to: 'auto', key: 'move' })).rejects.toThrow('no place')
+  jobOfBank = /"id":"bank\/(\w+)"/.exec(await send('bank admin', '/v1/jobs.list', {}))?.[1] ?? ''
+  expect(jobOfBank).not.toBe('')
   const before = await stateOfBank()
   const aims = [
     { tenant: 'bank', name: 'bank/vault', digest },

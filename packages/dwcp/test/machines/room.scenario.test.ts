@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
-import { readdir, writeFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createQemuDriver } from '@dwcp/migration/qemu'
@@ -100,6 +100,8 @@ test('a source whose disk is full says so, and its guest runs on', PATIENT, asyn
   const [a, b] = await twoSites({ definition: { disks: [] } })
   if (!limitRoom(a, 1)) skip('this process may not mount')
   await start(a)
+  // The node notes the start a moment later, which frees a page.
+  await expect.poll(() => readFile(join(a.directory, 'lineage.json'), 'utf8')).not.toContain('isToStart')
   await expect(writeFile(join(dirname(a.directory), 'filler'), Buffer.alloc(1 << 20))).rejects.toThrow('ENOSPC')
   await expect(a.node.migrate('vm', b.node.id, { downtimeMs: 10_000 })).rejects.toThrow(/vm cannot move, since the disk of .* is full/)
   expect(await a.status()).toBe('running')

@@ -88,7 +88,8 @@ export class Endpoints {
 
   /** Yields the messages of one member. If that stops or loses the other members, this ends, or rejects like `ask`. */
   listen(path: string, request: Message, signal: AbortSignal): AsyncGenerator<Message, void, undefined> {
-    return this.#messages(this.#url, path, request, signal, (url) => this.#isThere(url, signal))
+    const url = this.#url
+    return this.#messages(url, path, request, signal, () => this.#isThere(url, signal))
   }
 
   /** Checks whether a silent member is still there. It is, even if it refuses to tell its status, which only root may ask for. */
@@ -119,7 +120,7 @@ export class Endpoints {
     path: string,
     request: Message,
     signal: AbortSignal,
-    isAlive?: (url: URL) => Promise<unknown>,
+    isAlive?: () => Promise<unknown>,
   ): AsyncGenerator<Message, void, undefined> {
     const sent = { isSent: false }
     try {
@@ -166,7 +167,7 @@ export class Endpoints {
     body: string,
     options: { readonly headers: http.OutgoingHttpHeaders; readonly signal: AbortSignal },
     sent: { isSent: boolean },
-    isAlive?: (url: URL) => Promise<unknown>,
+    isAlive?: () => Promise<unknown>,
   ): Promise<http.IncomingMessage> {
     const isSecure = url.protocol === 'https:'
     const all = { ...options, method: 'POST', timeout: this.#timeoutMs }
@@ -178,7 +179,7 @@ export class Endpoints {
       const silent = (): void => void asked.destroy(new Error(`silent for ${this.#timeoutMs} ms`))
       const look = (): void => {
         if (!isAnswered || isAlive === undefined) return silent()
-        isAlive(url).then(() => asked.setTimeout(this.#timeoutMs), silent)
+        isAlive().then(() => asked.setTimeout(this.#timeoutMs), silent)
       }
       asked.on('socket', (socket) => {
         // The request's own event reports only the first timeout.

@@ -34,10 +34,10 @@ export {
   type RoundMeasurements as RoundFacts,
 } from './engine/precopy-policy.js'
 export type { MigrationErrorCode } from './errors.js'
+export type { FormerWorkloads } from './ownership/former-workloads.js'
 export { type Journal, openJournal } from './ownership/journal.js'
 export { createJournalOwnership, type JournalOwnershipOptions } from './ownership/journal-ownership.js'
 export type { OwnershipRecord } from './ownership/ownership-record.js'
-export type { FormerWorkloads } from './ownership/ownership-target.js'
 export { DURABLE_LINEAGE } from './ownership/workload-grant.js'
 export { type BundledWorkload, loadWorkload, workloadPath } from './programs/driver/bundled-programs.js'
 export { type ReplayOptions, type ReplayReport, replay } from './programs/driver/replay.js'

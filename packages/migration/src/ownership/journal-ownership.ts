@@ -13,11 +13,12 @@ import {
   type WorkloadId,
 } from '@dwcp/interface'
 import { createRequestClient } from '../engine/request-client.js'
+import type { FormerWorkloads } from './former-workloads.js'
 import type { Journal } from './journal.js'
 import { KnownRecords } from './known-records.js'
 import { carriedFields, firstRecordOf, type OwnershipRecord } from './ownership-record.js'
 import { OwnershipSource } from './ownership-source.js'
-import { type FormerWorkloads, OwnershipTarget } from './ownership-target.js'
+import { OwnershipTarget } from './ownership-target.js'
 import { DURABLE_LINEAGE, describe, grantOf, type Held, requireHeld } from './workload-grant.js'
 
 /** The journal and the transport that ownership uses, and its time limits. */

@@ -1,5 +1,6 @@
 import { type KeyedSerialQueue, messageOf, onAbort } from '@dwcp/base'
 import { DwcpError, type Grant, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import type { FormerWorkloads } from './former-workloads.js'
 import type { KnownRecords } from './known-records.js'
 import {
   type Attempt,
@@ -15,16 +16,6 @@ import {
 import { describe, grantOf, type Held } from './workload-grant.js'
 
 type AwaitOptions = Parameters<OwnershipLedger['awaitGrant']>[1]
-
-/** What a node knows beyond its journal about the earlier workloads of a name. */
-export interface FormerWorkloads {
-  /** The last epoch that other nodes have told of a name that is being taken. */
-  lastEpoch(workload: WorkloadId): number
-  /** Whether the owner's word that a workload has ended may replace the record of where it went. */
-  mayForget(workload: WorkloadId): boolean
-  /** Asks whether the workload that was given away under this name has ended, and records that. It never rejects. */
-  inquire(workload: WorkloadId): Promise<void>
-}
 
 interface Waiter extends AwaitOptions {
   granted(grant: Grant): void

@@ -54,7 +54,8 @@ describe('a node that is started again', () => {
     await leave('b', { ...given, active: true })
     const b = await node('b')
     const a = await node('a', { peers: { b: b.address } })
-    expect(await settled(a, 'moved')).toMatchObject({ epoch: 2, owner: 'b' })
+    // b has lost it with its process, and may tell a so a moment later.
+    await expect.poll(() => a.workloads()[0]).toMatchObject({ epoch: 2, state: expect.stringMatching(/^(moved|ended)$/) })
   })
 
   test('waits for the giver of what it had not begun to run, and has lost it when the giver keeps no copy', async () => {

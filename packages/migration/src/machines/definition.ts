@@ -37,6 +37,10 @@ export interface MachineDefinition {
   /** Present if the guest has a network card whose cable ends in its node. */
   readonly ports?: readonly string[]
   readonly allow?: readonly string[]
+  /** Present if the guest has a network card on this bridge of its host. It then has no `ports`. */
+  readonly bridge?: string
+  /** The address of that card. The machine gets it at its first boot on a bridge and keeps it, so it does not come from the file. */
+  readonly mac?: string
   readonly args: readonly string[]
   /** Present while the machine has keepers. It comes from its start, and not from the file. */
   readonly durable?: DurableSettings | undefined
@@ -123,6 +127,10 @@ const Allowed = v.pipe(
   v.check((entry) => parseAllowed(entry) !== undefined, `must be ${ALLOW_FORMS}`),
   v.check((entry) => !allowsNothing(parseAllowed(entry) ?? {}), 'is a loopback, link-local or multicast address, which no guest may reach'),
 )
+const BRIDGE = 'must be the name of a bridge, such as "br0": up to 15 letters, digits, dots, hyphens and underscores'
+/** The name of a bridge. It becomes part of an argument of QEMU. */
+export const Bridge: v.GenericSchema<string> = v.pipe(v.string(BRIDGE), v.regex(/^\w[\w.-]{0,14}$/, BRIDGE))
+export const BRIDGE_OR_PORTS = 'a machine on a "bridge" has its own address in that LAN, and so takes neither "ports" nor "allow"'
 export const isEachOnce = (ports: string[]): boolean => {
   const taken = ports.flatMap((entry) => parsePort(entry) ?? []).flatMap(({ host, port }) => (port === 0 ? [] : [`${host} ${port}`]))
   return new Set(taken).size === taken.length
@@ -167,6 +175,7 @@ const KEYS = {
       v.maxLength(MAX_ALLOWED, `may have ${MAX_ALLOWED} entries at most`),
     ),
   ),
+  bridge: v.exactOptional(Bridge),
   args: v.optional(
     v.array(
       v.pipe(
@@ -194,6 +203,7 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
   const result = v.safeParse(v.strictObject(KEYS, 'must be an object such as { "memory": "512MiB" }'), value)
   if (!result.success) throw refusal(`${file}: ${explain(result.issues)}`)
   const { cloudInit, firmware, ...keys } = result.output
+  if (keys.bridge !== undefined && (keys.ports ?? keys.allow) !== undefined) throw refusal(`${file}: ${BRIDGE_OR_PORTS}`)
   if (keys.allow !== undefined && keys.ports === undefined)
     throw refusal(`${file}: "allow" holds only for the network of "ports": add that key, if need be as "ports": []`)
   if (firmware === 'uefi' && keys.args.some((argument) => /^--?(bios|pflash)$|(^|,)(if=pflash|pflash0=)/.test(argument)))

@@ -2,7 +2,17 @@
 // "machine:memory=1GiB,cpus=1,disk=root:20GiB,port=2222:22". So it travels with the machine, and holds no path and no argument of QEMU.
 import { join } from 'node:path'
 import * as v from 'valibot'
-import { BUILT_IN_BYTES, bytesOf, DISK_NAME, isEachOnce, MAX_DISKS, MAX_TOTAL_BYTES, type MachineDefinition } from './definition.js'
+import {
+  BRIDGE_OR_PORTS,
+  Bridge,
+  BUILT_IN_BYTES,
+  bytesOf,
+  DISK_NAME,
+  isEachOnce,
+  MAX_DISKS,
+  MAX_TOTAL_BYTES,
+  type MachineDefinition,
+} from './definition.js'
 import { machineError, sizeText } from './errors.js'
 import { PADDING_BYTES } from './memory-padding.js'
 import { PORT_FORMS, parsePort } from './network/addresses.js'
@@ -18,6 +28,8 @@ export interface InlineOptions {
   readonly disks: readonly { readonly name: string; readonly size: string }[]
   readonly ports: readonly string[]
   readonly allow: readonly string[]
+  /** With it, `ports` and `allow` are empty. */
+  readonly bridge?: string | undefined
   readonly firmware: 'bios' | 'uefi'
   /** How often cloud-init's data was given. The data itself is only on its drive, which only a machine of 3.3.0 with 0 lacks. */
   readonly seeds: number
@@ -69,6 +81,7 @@ const Options = v.object({
     v.check(isEachOnce, 'name a port of the host twice'),
   ),
   allow: Allow,
+  bridge: v.optional(Bridge),
   firmware: v.picklist(['bios', 'uefi'], 'must be bios or uefi'),
   seeds: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
   from: v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))),
@@ -78,13 +91,15 @@ export const isInlineName = (name: unknown): name is `machine:${string}` => type
 
 /** Checks options that may come from a caller. @throws `ERR_MACHINE_DEFINITION` */
 export function inlineName(options: InlineOptions): string {
-  const { allow, cpu, cpus, disks, firmware, from, memory, ports, seeds } = checked(options)
+  const { allow, bridge, cpu, cpus, disks, firmware, from, memory, ports, seeds } = checked(options)
+  if (bridge !== undefined && ports.length + allow.length > 0) throw refusal(BRIDGE_OR_PORTS)
   const pairs = [
     [`memory=${memory}`, `cpus=${cpus}`],
     cpu === undefined || isBaseProcessor(cpu) ? [] : `cpu=${cpu.replaceAll(',', ':')}`,
     disks.map((disk) => `disk=${disk.name}:${disk.size}`),
     ports.map((port) => `port=${port}`),
     allow.map((host) => `allow=${host}`),
+    bridge === undefined ? [] : `bridge=${bridge}`,
     firmware === 'bios' ? [] : `firmware=${firmware}`,
     seeds === 0 ? [] : `cloud-init=${seeds}`,
     from === undefined ? [] : `from=${from}`,
@@ -105,6 +120,7 @@ export function readInlineName(name: string): InlineOptions {
     disks: all('disk').map(splitDisk),
     ports: all('port'),
     allow: all('allow'),
+    bridge: all('bridge')[0],
     firmware: all('firmware')[0] ?? 'bios',
     seeds: Number(all('cloud-init')[0] ?? 0),
     from: all('from')[0],
@@ -122,7 +138,7 @@ export function splitDisk(text: string): InlineOptions['disks'][number] {
 
 /** The definition of such a name. QEMU runs in `folder`. @throws `ERR_MACHINE_DEFINITION` */
 export function inlineDefinition(folder: string, name: string): MachineDefinition {
-  const { allow, cpu, cpus, disks, firmware, memory, ports, seeds } = readInlineName(name)
+  const { allow, bridge, cpu, cpus, disks, firmware, memory, ports, seeds } = readInlineName(name)
   const roles = [...(firmware === 'uefi' ? (['firmware'] as const) : []), ...(seeds > 0 ? (['cloud-init'] as const) : [])]
   return {
     name,
@@ -136,8 +152,7 @@ export function inlineDefinition(folder: string, name: string): MachineDefinitio
       ...disks.map((disk) => ({ name: disk.name, size: bytesOf(disk.size) })),
       ...roles.map((role) => ({ role, size: BUILT_IN_BYTES[role] })),
     ],
-    ports,
-    allow,
+    ...(bridge === undefined ? { ports, allow } : { bridge }),
     args: ['-device', 'virtio-rng-pci'],
   }
 }

@@ -10,6 +10,8 @@ type SeedPart = string | true | undefined
 /** The field `inline` of a spec. What it leaves out stays as it is. */
 export interface Change
   extends Partial<{ readonly [Key in 'allow' | 'cpu' | 'cpus' | 'firmware' | 'memory' | 'ports']: InlineOptions[Key] | undefined }> {
+  /** A name takes the machine's `ports` and `allow` away. The empty text takes it off its bridge. */
+  readonly bridge?: string | undefined
   /** The size of the first disk. */
   readonly disk?: string | undefined
   /** Each is `NAME:SIZE`, or `NAME:delete`, which removes that disk. */
@@ -45,6 +47,7 @@ const ChangeSchema = v.object({
   cpu: later<string>(),
   ports: later<string[]>(),
   allow: later<string[]>(),
+  bridge: later<string>(),
   firmware: later<InlineOptions['firmware']>(),
   disk: v.optional(v.string('must be a size with its unit')),
   disks: v.optional(v.array(v.string('must each be NAME:SIZE'), 'must be a list')),
@@ -77,13 +80,14 @@ export function parseChange(given: unknown = {}): Change {
 export function withChange(former: InlineOptions | undefined, change: Change, present: InlineOptions | undefined = former): InlineOptions {
   const base = change.isComplete ? DEFAULTS : (former ?? DEFAULTS)
   const {
-    allow = base.allow,
+    allow = change.bridge ? [] : base.allow,
     cpu = base.cpu,
     cpus = base.cpus,
     firmware = base.firmware,
     memory = base.memory,
-    ports = base.ports,
+    ports = change.bridge ? [] : base.ports,
   } = change
+  const bridge = change.bridge === '' ? undefined : (change.bridge ?? base.bridge)
   const named = disksIn(change)
   const had = former?.disks ?? DEFAULTS.disks
   const sizes = new Map(had.map(({ name, size }) => [name, size]))
@@ -97,7 +101,7 @@ export function withChange(former: InlineOptions | undefined, change: Change, pr
   const order = new Set([...(present?.disks ?? []).map(({ name }) => name), ...sizes.keys()])
   const disks = [...order].flatMap((name) => (sizes.has(name) ? { name, size: sizes.get(name) ?? '' } : []))
   const from = change.digest?.slice(0, FROM_DIGITS) ?? former?.from
-  return readInlineName(inlineName({ memory, cpus, cpu, disks, ports, allow, firmware, seeds: former?.seeds ?? 0, from }))
+  return readInlineName(inlineName({ memory, cpus, cpu, disks, ports, allow, bridge, firmware, seeds: former?.seeds ?? 0, from }))
 }
 
 /** A size that a disk has reached by growing is no change. @param sizes - Those of the disks of `present`, in bytes. */
@@ -149,6 +153,7 @@ export function describeChange(name: string, nextName: string): string {
   const keys = (['memory', 'cpus', 'cpu', 'ports', 'allow', 'firmware'] as const).filter((key) => String(now[key]) !== String(next[key]))
   const changes = [
     ...keys.map((key) => `${key} ${[next[key] ?? 'x86-64-v2'].flat().join(' ') || 'none'}`),
+    ...(now.bridge === next.bridge ? [] : [`bridge ${next.bridge ?? 'none'}`]),
     ...next.disks.flatMap((disk) => (sizeOf(now, disk.name) === disk.size ? [] : `disk ${disk.name}:${disk.size}`)),
     ...now.disks.flatMap((disk) => (sizeOf(next, disk.name) === undefined ? `no disk ${disk.name}` : [])),
     ...(now.seeds === next.seeds ? [] : ['new data for cloud-init']),

@@ -1,3 +1,4 @@
+export { borrowDescriptor } from './pipe/borrow-descriptor.js'
 export { type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from './pipe/disk-references.js'
 export { holdThreads } from './pipe/hold-threads.js'
 export { namingSource, openPlacedPages, type PlacedPages } from './pipe/named-pages.js'

@@ -241,6 +241,7 @@ test.runIf(pipes.pipeBackend().kind === 'native')('pipes and their ends refuse w
     ['pid', () => pipes.processSource(0, 0)],
     ['address', () => pipes.processSource(process.pid, -1)],
     ['threads', () => pipes.holdThreads(process.pid, [0])],
+    ['descriptor', () => pipes.borrowDescriptor(process.pid, -1)],
     ['offsetBytes', () => pipes.fileSource(0, Infinity)],
     ['descriptor', () => pipes.fileSink(wrong('1'), { offsetBytes: 0, lengthBytes: 0 })],
     ['entry', () => pipes.recordSink(0, { entry: 2 ** 16, keepsZeros: false })],

@@ -9,8 +9,8 @@ import type { Qmp } from './qmp.js'
 export const CLOSED_CARD: readonly string[] = ['-net', 'nic', '-net', 'user,restrict=on']
 
 /** Whether nothing in a definition names a network, or rules one out. */
-export function hasDefaultCard({ args, durable, ports }: MachineDefinition): boolean {
-  return ports === undefined && !durable && !args.some((argument) => /^--?(nic|net|netdev|nodefaults)$/.test(argument))
+export function hasDefaultCard({ args, bridge, durable, ports }: MachineDefinition): boolean {
+  return (ports ?? bridge) === undefined && !durable && !args.some((argument) => /^--?(nic|net|netdev|nodefaults)$/.test(argument))
 }
 
 /** A QEMU outlives its node, so one that 3.4.0 has started may still have the open card. The guest's own link stays up. */

@@ -5,12 +5,13 @@ import { durableSettings } from '../replication/settings.js'
 import type { MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 
-const NETWORK = 'gives the guest a network that does not end in its node: publish "ports" instead'
+const NETWORK = 'gives the guest a network that does not end in its node: name a "bridge" or publish "ports" instead'
 const SHARES = 'lets the guest reach the host without its node'
 /** The options of QEMU that would get round the gate, each with a test of its value. Drives are checked when QEMU has opened them. */
 const BYPASSES: readonly (readonly [option: RegExp, value: RegExp, why: string])[] = [
   [/^(nic|net)$/, /^(?!none$)/, NETWORK],
   [/^netdev$/, /^/, NETWORK],
+  [/^object$/, /(^|qom-type=|"qom-type"\s*:\s*")filter-(mirror|redirector)/, NETWORK],
   [/^(virtfs|fsdev|usbdevice)$/, /^/, SHARES],
   [/^readconfig$/, /^/, 'may add any device: write its options into "args"'],
   [/^device$/, /(^|driver=|"driver"\s*:\s*")(vfio|vhost|usb-host|usb-redir|usb-mtp|ivshmem|virtio-pmem|nvdimm)/, SHARES],

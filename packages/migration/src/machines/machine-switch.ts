@@ -9,6 +9,8 @@ import { imageName, isImageName } from './image-definition.js'
 import { isInlineName } from './inline-definition.js'
 import type { MachineRecord } from './machine-files.js'
 import { CABLE_SOCKET, parsePort } from './network/addresses.js'
+import { BridgeCable } from './network/bridge-cable.js'
+import { attachFilters } from './network/bridge-filters.js'
 import { Cable } from './network/cable.js'
 import { refusedCalls } from './network/call-limits.js'
 import { FleetSwitch } from './network/fleet-switch.js'
@@ -23,6 +25,8 @@ const POLL_MS = 10
 /** The network of the machines with "ports" on one node. Machines are plugged in before the node has joined its fleet, as at a restart. */
 export class MachineSwitch {
   readonly #guests = new Map<WorkloadId, LocalGuest>()
+  /** The durable machines on bridges, whose frames pass their node too. */
+  readonly #bridged = new Map<WorkloadId, { readonly pid: number; readonly cable: BridgeCable }>()
   readonly #readPorts: (definition: string) => Promise<readonly string[]>
   readonly #limit: readonly string[]
   #fleet: FleetSwitch | undefined
@@ -37,7 +41,7 @@ export class MachineSwitch {
   }
 
   open(site: GuestNetworkSite): GuestNetwork {
-    this.#fleet = new FleetSwitch(site, this.#guests, this.#readPorts)
+    this.#fleet = new FleetSwitch(site, this.#guests, this.#readPorts, this.#bridged)
     return this.#fleet
   }
 
@@ -74,9 +78,10 @@ export class MachineSwitch {
     return socket
   }
 
-  /** The cable of a QEMU, which is connected at the first call. It is undefined for a definition without "ports". */
-  cableOf(record: MachineRecord, qemu: QemuProcess): Cable | undefined {
+  /** The cable of a QEMU, which is connected at the first call. It is undefined if the guest's frames do not pass its node. */
+  cableOf(record: MachineRecord, qemu: QemuProcess): Cable | BridgeCable | undefined {
     const { definition, id } = record
+    if (definition.bridge !== undefined) return definition.durable && this.#bridgeCableOf(id, qemu, definition.durable.takeOverMs)
     if (definition.ports === undefined) return undefined
     const former = this.#guests.get(id)
     if (former?.pid === qemu.pid) return former.cable
@@ -133,6 +138,21 @@ export class MachineSwitch {
       }
       await sleep(10 * POLL_MS)
     }
+  }
+
+  #bridgeCableOf(id: WorkloadId, qemu: QemuProcess, takeOverMs: number): BridgeCable {
+    const former = this.#bridged.get(id)
+    if (former?.pid === qemu.pid) return former.cable
+    former?.cable.unplug('detached')
+    const cable = new BridgeCable({
+      takeOverMs,
+      ended: qemu.qmp.closed,
+      attach: (listeners, signals) => attachFilters(qemu, listeners, signals),
+      passing: () => this.#fleet?.passing(id) ?? (() => undefined),
+      onUnplug: () => this.#bridged.delete(id),
+    })
+    this.#bridged.set(id, { pid: qemu.pid, cable })
+    return cable
   }
 }
 

@@ -15,6 +15,7 @@ import { isInlineName, SEED_DEVICE } from './inline-definition.js'
 import type { MachineFiles } from './machine-files.js'
 import { guestMemoryOf } from './memory-padding.js'
 import { CABLE_SOCKET, GUEST_MAC, MTU_BYTES } from './network/addresses.js'
+import { bridgeCard } from './network/bridge-card.js'
 import { Qmp } from './qmp.js'
 import { reusedBuffers } from './stream/socket-reader.js'
 import { holdArguments } from './switchover-hold.js'
@@ -260,14 +261,14 @@ function isAlive({ directory }: Pick<MachineFiles, 'directory'>, pid: number): b
 }
 
 function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming, type }: Launch): readonly string[] {
-  const { args, cpu, cpus, disks } = definition
+  const { args, bridge, cpu, cpus, disks, durable, mac } = definition
   const memory = guestMemoryOf(definition)
   const paths = files.disksOf(definition)
   // The node clears what the guest of a durable machine trims. Other processes are still kept out of the files.
-  const shared = definition.durable ? ',share-rw=on' : ''
+  const shared = durable ? ',share-rw=on' : ''
   const isInline = isInlineName(definition.name)
-  const otherCard = definition.durable ? ['-nic', 'none'] : hasDefaultCard(definition) ? CLOSED_CARD : []
-  const card = definition.ports === undefined ? otherCard : CABLE
+  const otherCard = durable ? ['-nic', 'none'] : hasDefaultCard(definition) ? CLOSED_CARD : []
+  const card = definition.ports ? CABLE : bridge === undefined ? otherCard : bridgeCard(bridge, mac, durable !== undefined)
   const drives = (wanted: DriveRole | undefined): string[] =>
     disks.flatMap(({ cache, io, name = '', role }, index) => {
       // Only this host writes the file, so its cache is never stale. QEMU would drop that when an arrived guest starts, within the pause.
@@ -312,13 +313,17 @@ export function lastWordsOf({ directory }: MachineFiles): string {
     const bytes = Buffer.alloc(LOG_TAIL_BYTES)
     const length = readSync(log, bytes, 0, bytes.length, Math.max(0, fstatSync(log).size - bytes.length))
     closeSync(log)
-    return bytes
-      .toString('utf8', 0, length)
-      .replaceAll(`${basename(qemuProgram())}: `, '')
-      .trim()
-      .split('\n')
-      .slice(-4)
-      .join('; ')
+    return (
+      bytes
+        .toString('utf8', 0, length)
+        .replaceAll(`${basename(qemuProgram())}: `, '')
+        .trim()
+        .split('\n')
+        // QEMU says this of each frame that it has dropped while its node was away.
+        .filter((line) => !line.includes('filter redirector send failed'))
+        .slice(-4)
+        .join('; ')
+    )
   } catch {
     // The directory of a machine that did not arrive is gone with its log.
     return ''

@@ -1,9 +1,11 @@
-// What a machine that exists keeps, although its definition would give a new one something else: its processor, and disks that have grown.
+// What a machine that exists keeps, although its definition would give a new one something else: its processor, its MAC address, and
+// disks that have grown.
 import { open } from 'node:fs/promises'
 import { codeOf } from '@dwcp/base'
 import { bytesOf, DEFAULT_CPU, MAX_TOTAL_BYTES, type MachineDefinition } from './definition.js'
 import { asFlat, asRequired } from './durable-definition.js'
 import type { MachineFiles } from './machine-files.js'
+import { MAC } from './network/bridge-card.js'
 import { PAGE_BYTES } from './stream/stream-format.js'
 
 /** The processor that 3.0.0 gave to a definition without one. */
@@ -20,13 +22,14 @@ export async function asStored(definition: MachineDefinition, files: MachineFile
     () => undefined,
   )
   const kept = { ...(former?.isFlat ? asFlat(definition) : definition), ...(former?.durable && { durable: former.durable }) }
-  return withSizes(withCpu(kept, former?.cpu ?? FORMER_DEFAULT_CPU), await Promise.all(files.disksOf(definition).map(sizeOfDisk)))
+  const sizes = await Promise.all(files.disksOf(definition).map(sizeOfDisk))
+  return withSizes(withCpu(withMac(kept, former?.mac), former?.cpu ?? FORMER_DEFAULT_CPU), sizes)
 }
 
-/** The definition of a machine that arrives with these requirements. They can choose only between the two defaults, and larger disks. */
+/** The definition of a machine that arrives with these requirements. They choose its MAC address, one of two defaults, and larger disks. */
 export function asSent(definition: MachineDefinition, theirs: Readonly<Record<string, string>>): MachineDefinition {
   return withSizes(
-    withCpu(asRequired(definition, theirs), theirs['cpu']),
+    withCpu(withMac(asRequired(definition, theirs), theirs['mac']), theirs['cpu']),
     theirs['disks']?.split(', ').map((text) => bytesOf(text.replace(/ as .*/, ''))) ?? [],
   )
 }
@@ -40,6 +43,11 @@ export function withSizes(definition: MachineDefinition, sizes: readonly number[
   const isSame = disks.every((disk, index) => disk === definition.disks[index])
   const totalBytes = disks.reduce((sum, { role, size }) => sum + (role === undefined ? size : 0), 0)
   return isSame || totalBytes > MAX_TOTAL_BYTES ? definition : { ...definition, disks }
+}
+
+/** Gives a machine on a bridge this address, unless it has one. */
+export function withMac(definition: MachineDefinition, mac: string | undefined): MachineDefinition {
+  return definition.bridge !== undefined && mac !== undefined && MAC.test(mac) ? { mac, ...definition } : definition
 }
 
 function withCpu(definition: MachineDefinition, former: string | undefined): MachineDefinition {

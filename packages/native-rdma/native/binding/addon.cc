@@ -144,6 +144,7 @@ Napi::Object Init(Napi::Env env, Napi::Object object) {
 #ifdef __linux__
   exports.Call("holdThread", HoldThread);
   exports.Call("releaseThread", ReleaseThread);
+  exports.Call("borrowDescriptor", BorrowDescriptor);
 #endif
 #ifdef __GLIBC__
   exports.Job("trimHeap", [] {

@@ -33,9 +33,10 @@ export interface PipeAddon {
   memorySource(lent: number, pages: Uint32Array): SourceHandle
   memorySink(lent: number, endPage: number): SinkHandle
   processSource(pid: number, address: number, pages: Uint32Array): SourceHandle
-  /** Only Linux has these two, which native/system/thread_hold.h describes. */
+  /** Only Linux has these three, which native/system/thread_hold.h describes. */
   readonly holdThread?: (pid: number, thread: number) => boolean
   readonly releaseThread?: (thread: number) => boolean
+  readonly borrowDescriptor?: (pid: number, descriptor: number) => number
   /** `extents` has pairs of a page and its offset. */
   fileSource(descriptor: number, extents: Float64Array, pages: Uint32Array): SourceHandle
   fileSink(descriptor: number, extents: Float64Array, endPage: number, isBlank: boolean): SinkHandle

@@ -59,6 +59,7 @@ export interface ArchiveHead {
   /** As in its definition. */
   readonly durable?: Partial<DurableSettings> | undefined
   readonly isFlat?: boolean | undefined
+  readonly mac?: string | undefined
   readonly isOff: boolean
   /** The name under which QEMU records the writes that follow this archive. */
   readonly state?: string | undefined
@@ -95,6 +96,7 @@ const Head = v.pipe(
     // A restore checks them.
     durable: v.optional(v.looseObject({})),
     isFlat: v.optional(v.boolean()),
+    mac: Maybe,
     isOff: v.boolean(),
     state: Maybe,
     since: Maybe,

@@ -64,8 +64,8 @@ export async function describeMachine(
     if (status?.isFile()) named.push({ path: nameOf(path), sizeBytes: status.size, digest: await digestOfFile(path) })
     else leftOut.push(`${path}, which ${id} names and which is no file on its node`)
   }
-  const { cpu, durable, isFlat, name: machine } = definition
-  return { machine, cpu, durable, isFlat, note: (await readLineage(files))?.note, files: named, disks, leftOut }
+  const { cpu, durable, isFlat, mac, name: machine } = definition
+  return { machine, cpu, durable, isFlat, mac, note: (await readLineage(files))?.note, files: named, disks, leftOut }
 }
 
 /** Reads a file in batches without its zeros. @throws `ERR_MACHINE_DISKS` if it is no longer the one that was described */

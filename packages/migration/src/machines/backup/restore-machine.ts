@@ -19,7 +19,7 @@ import { imageNameWith } from '../image-definition.js'
 import { inlineName, isInlineName, readInlineName } from '../inline-definition.js'
 import type { MachineFiles } from '../machine-files.js'
 import { hasNoFile, type MachineSite } from '../machine-site.js'
-import { withSizes } from '../recorded-settings.js'
+import { withMac, withSizes } from '../recorded-settings.js'
 import { copyPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader } from './archive-format.js'
 import { requireBootAfterRestore } from './boot-check.js'
@@ -151,9 +151,9 @@ async function presentOf(files: MachineFiles, id: WorkloadId): Promise<Present> 
   return { lineage, durable: record?.definition.durable }
 }
 
-/** This node's definition, with what the machine had from its start. Its ports and hosts are rights, so it keeps its present ones. */
+/** This node's definition, with what the machine had from its start. Its ports, hosts and bridge are rights, so it keeps its present ones. */
 async function definitionFor(
-  { durable, isFlat, machine }: ArchiveHead,
+  { durable, isFlat, mac, machine }: ArchiveHead,
   site: MachineSite,
   own: MachineFiles,
   { clone, inPlace, original }: ArchiveRestoreOptions,
@@ -162,10 +162,15 @@ async function definitionFor(
   const now = lineage?.next ?? lineage?.machine ?? original?.fields['machine']
   let name = machine
   if (hasNoFile(machine) && hasNoFile(now)) {
-    const { allow = [], ports = [] } = await site.read(now)
-    name = isInlineName(machine) ? inlineName({ ...readInlineName(machine), allow, ports }) : imageNameWith(machine, { allow, ports })
+    const { allow = [], bridge, ports = [] } = await site.read(now)
+    name = isInlineName(machine)
+      ? inlineName({ ...readInlineName(machine), allow, bridge, ports })
+      : imageNameWith(machine, { allow, ports })
   }
-  const { definition } = await site.plan(clone ? await nameOfClone(site, name, clone) : name)
+  const planned = await site.plan(clone ? await nameOfClone(site, name, clone) : name)
+  const present = lineage && (await own.readRecord().catch(() => undefined))?.definition.mac
+  // A clone gets its own address at its first boot.
+  const definition = withMac(planned.definition, present ?? (clone ? undefined : mac))
   return { ...(isFlat ? asFlat(definition) : definition), ...(durable && { durable: durableSettings(durable) }) }
 }
 

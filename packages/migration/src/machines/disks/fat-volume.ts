@@ -29,7 +29,7 @@ export function fatVolume(label: string, files: Readonly<Record<string, Uint8Arr
     const first = chains.length
     volume.set(content, CLUSTERS_AT + (first - FIRST_CLUSTER) * SECTOR_BYTES)
     for (let left = content.length; left > 0; left -= SECTOR_BYTES) chains.push(left > SECTOR_BYTES ? chains.length + 1 : END_OF_CHAIN)
-    const entry = entryOf(`${name.slice(0, 6).toUpperCase()}~1`, ATTRIBUTE.file)
+    const entry = entryOf(shortNameOf(name), ATTRIBUTE.file)
     entry.writeUInt16LE(content.length === 0 ? 0 : first, 26)
     entry.writeUInt32LE(content.length, 28)
     entries.push(...longNameOf(name, entry), entry)
@@ -39,6 +39,18 @@ export function fatVolume(label: string, files: Readonly<Record<string, Uint8Arr
   volume.set(Buffer.concat([bootSector(label, sizeBytes), table, table, ...entries]))
   return volume
 }
+
+/** Reads a file of a volume that {@link fatVolume} has made. */
+export function fileOfVolume(volume: Buffer, name: string): Buffer | undefined {
+  for (let entry = ROOT_AT; entry < CLUSTERS_AT; entry += ENTRY_BYTES) {
+    if (volume.toString('latin1', entry, entry + 8) !== shortNameOf(name)) continue
+    const start = CLUSTERS_AT + (volume.readUInt16LE(entry + 26) - FIRST_CLUSTER) * SECTOR_BYTES
+    return volume.subarray(start, start + volume.readUInt32LE(entry + 28))
+  }
+  return undefined
+}
+
+const shortNameOf = (name: string): string => `${name.slice(0, 6).toUpperCase()}~1`
 
 function entryOf(shortName: string, attribute: number): Buffer {
   const entry = Buffer.alloc(ENTRY_BYTES)

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { checkArray, checkNumber, checkString, messageOf, withoutUndefined } from '@dwcp/base'
-import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
+import { type HostedWorkload, type HostingDriver, uidOfDisks, type WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
 import { MachineArchives } from '../backup/machine-archives.js'
@@ -22,9 +22,11 @@ import { MoveSite } from '../move/move-site.js'
 import { Arrival } from '../move/off/arrival.js'
 import { MachineDisks } from '../move/off/machine-disks.js'
 import { OffMachine } from '../move/off/off-machine.js'
+import { macOf } from '../network/bridge-card.js'
 import { removeLinks } from '../primary/linked-disks.js'
 import { requireWholeDisks } from '../primary/whole-disks.js'
 import { QemuProcess } from '../qemu-process.js'
+import { withMac } from '../recorded-settings.js'
 import { planDurability, prepareDurability, requireReplicatedDrives } from '../replica/durable-start.js'
 import { machineDurability } from '../replica/machine-durability.js'
 import { KIND, Machine } from '../running/machine.js'
@@ -110,9 +112,9 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   const inline = image instanceof InlineStart ? image : undefined
   await image.prepare()
   const launch = planDurability(await site.planBoot(spec.id, image.name), spec)
-  const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
+  const planned = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = await site.claimSoon(spec.id)
-  using _ports = await site.network.reserve(record)
+  using _ports = await site.network.reserve(planned)
   const files = site.filesOf(spec.id)
   const { isBlank, isForced, replaces, uid, ...noted } = v.parse(Boot, spec['boot'])
   const [mark, former] = await Promise.all([files.readMark(), readLineage(files)])
@@ -125,6 +127,8 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
     throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
   }
   const isNew = !files.hasDisks
+  const generation = nextGeneration(isNew ? undefined : former, replaces, uid)
+  const record = { ...planned, definition: withMac(planned.definition, macOf(uidOfDisks(generation))) }
   // What a crash has left of a first start or of an arrival has a mark, and has lost nothing.
   if (!isBlank && (mark === undefined || !isNew)) await requireFormerDisks(files, spec.id, record.definition)
   if (!isNew) await requireClearDisks(files, record.definition)
@@ -141,14 +145,14 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
       await files.writeRecord(record)
       await growDisks(files, record.definition)
     }
-    qemu = await QemuProcess.launch(files, launch)
+    qemu = await QemuProcess.launch(files, { ...launch, definition: record.definition })
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
     await requireReplicatedDrives(qemu.qmp, record.definition)
     await image.configure(qemu, secretsOf)
     await writeLineage(files, {
       id: spec.id,
       machine: record.definition.name,
-      ...nextGeneration(isNew ? undefined : former, replaces, uid),
+      ...generation,
       ...noted,
       ...withoutUndefined({ next: inline?.next }),
     })

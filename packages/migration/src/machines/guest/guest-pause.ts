@@ -27,6 +27,7 @@ export class GuestPause {
   readonly #qmp: Qmp
   readonly #files: MachineFiles
   readonly #run: string
+  readonly #beforeLastStop: (() => void) | undefined
   readonly #log: StopLog
   readonly #processors: GuestProcessors
   /** A look would misjudge a stop or a start that is under way. */
@@ -52,8 +53,10 @@ export class GuestPause {
     BLOCK_IO_ERROR: ({ action }) => void (action === 'stop' && this.#ownStops++),
   }
 
-  constructor(qemu: QemuProcess, files: MachineFiles, run: string) {
+  /** @param beforeLastStop - Called just before the guest is stopped for its hand-over. */
+  constructor(qemu: QemuProcess, files: MachineFiles, run: string, beforeLastStop?: () => void) {
     const { qmp } = qemu
+    this.#beforeLastStop = beforeLastStop
     this.#processors = new GuestProcessors(qemu)
     this.#qmp = qmp
     this.#files = files
@@ -92,6 +95,7 @@ export class GuestPause {
     await this.mark()
     await this.endThrottle()
     await this.mark()
+    this.#beforeLastStop?.()
     if (this.#haltedAtMs !== undefined) return
     const held = isForQemu && this.wasRunning ? await this.#processors.hold() : undefined
     if (held === undefined) return void (await this.#turns.run(() => this.#halt()))

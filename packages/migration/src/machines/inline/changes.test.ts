@@ -21,6 +21,7 @@ test.each([
   [{}, ''],
   [{ memory: '2048 MiB', disk: '1GiB' }, ''],
   [{ memory: '4G', ports: [] }, 'memory 4GiB, ports none'],
+  [{ bridge: 'br0' }, 'ports none, bridge br0'],
   [{ disks: ['more:1GiB', 'logs:delete', 'data:10GiB'] }, 'disk data:10GiB, disk more:1GiB, no disk logs'],
   [{ isComplete: true, disks: ['data:9GiB'] }, 'memory 1GiB, cpus 1, ports none, firmware bios, no disk logs'],
 ])('the change %j means: %s', (change, words) => expect(describeChange(NAME, changed(change))).toBe(words))
@@ -32,6 +33,7 @@ test('a change that waits can be taken back, and a disk then keeps its place and
 
 test.each([
   [{ disks: ['root:delete'] }, 'cannot be removed'],
+  [{ bridge: 'br0', ports: ['22'] }, 'takes neither'],
   [{ disks: ['1GiB'] }, 'NAME:SIZE'],
   [{ disks: ['a:1GiB', 'a:2GiB'] }, 'twice'],
   [{ disks: ['a:/dev/sda'] }, 'with its unit'],

@@ -15,7 +15,7 @@ import { saveDisk } from '../saved-disks.js'
 import { type Change, parseChange, requireSameImage, withChange } from './changes.js'
 import { receiveDiskImage } from './disk-image.js'
 import { requireBoot } from './next-boot.js'
-import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, type SeedData, writeSeed } from './seed.js'
+import { hasSeed, holdsSeed, readDefaultSeed, readSeedData, readWaitingSeed, type SeedData, writeSeed } from './seed.js'
 
 const FromCopy = v.object({ isFromCopy: v.literal(true) })
 
@@ -115,6 +115,9 @@ export class InlineStart implements AsyncDisposable {
       const waiting = await readWaitingSeed(files)
       if (waiting !== undefined && !(await holdsSeed(files, waiting))) this.#seed = waiting
     }
+    // The guest would look for the card of its former network, and cloud-init sets up another only with a new drive.
+    const isRewired = (this.#present?.bridge === undefined) !== (this.#options.bridge === undefined)
+    if (isRewired && hasSeed(files)) this.#seed ??= await readDefaultSeed(files)
     this.name = inlineName({ ...this.#options, disks, seeds })
   }
 
@@ -127,7 +130,8 @@ export class InlineStart implements AsyncDisposable {
 
   /** Gives a guest that has not started yet its data for cloud-init. */
   async configure(qemu: QemuProcess): Promise<void> {
-    if (this.#seed !== undefined) await writeSeed(this.#files, qemu, this.#spec.id, this.#seed, this.#change.cloudInit === undefined)
+    const machine = { id: this.#spec.id, bridge: this.#options.bridge }
+    if (this.#seed !== undefined) await writeSeed(this.#files, qemu, machine, this.#seed, this.#change.cloudInit === undefined)
   }
 
   /** Moves the files of the disks that were removed out of the way, where they would block each move. */

@@ -112,7 +112,8 @@ export class NextDefinition {
       throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its data for cloud-init cannot be changed: let it run first`)
     // A node of 3.3.0 or earlier, which does not name its QEMU, would start the machine without the data that waits.
     const hasOlder = (await site.hostsOf?.(id))?.some((host) => (host['problem'] ?? host['qemu']) === undefined)
-    await (hasOlder && !isPresent ? writeSeed(files, qemu, id, data) : writeWaitingSeed(files, qemu, isPresent ? undefined : data))
+    const machine = { id, bridge: record.definition.bridge }
+    await (hasOlder && !isPresent ? writeSeed(files, qemu, machine, data) : writeWaitingSeed(files, qemu, isPresent ? undefined : data))
     return isPresent ? now : waiting + 1
   }
 

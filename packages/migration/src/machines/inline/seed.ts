@@ -6,8 +6,9 @@ import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import * as v from 'valibot'
 import { readDisk, writeDisk } from '../containers/disk-access.js'
-import { BUILT_IN_BYTES } from '../definition.js'
+import { BUILT_IN_BYTES, type MachineDefinition } from '../definition.js'
 import { DEFAULT_NETWORK_CONFIG, makeSeed } from '../disks/built-in-drives.js'
+import { fileOfVolume } from '../disks/fat-volume.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -56,9 +57,24 @@ export async function holdsSeed(files: MachineFiles, data: SeedData): Promise<bo
   return [digestOf(data), data.userData, data.networkConfig ?? ''].every((text) => seed.includes(text))
 }
 
+/** The data on the drive, unless it has a network configuration of its user's. */
+export async function readDefaultSeed(files: MachineFiles): Promise<SeedData | undefined> {
+  const volume = await readDisk(files, 0, WAITING_AT, 'cloud-init')
+  const [userData, networkConfig] = ['user-data', 'network-config'].map((name) => fileOfVolume(volume, name)?.toString())
+  const isDefault = userData !== undefined && (networkConfig ?? DEFAULT_NETWORK_CONFIG) === DEFAULT_NETWORK_CONFIG
+  return isDefault ? { userData, networkConfig: undefined } : undefined
+}
+
 /** @param keepsWaiting - Leaves the data that waits in place, so that a start which is cut finds it again. */
-export async function writeSeed(files: MachineFiles, qemu: QemuProcess, id: string, data: SeedData, keepsWaiting = false): Promise<void> {
-  const { networkConfig = DEFAULT_NETWORK_CONFIG, userData } = data
+export async function writeSeed(
+  files: MachineFiles,
+  qemu: QemuProcess,
+  { bridge, id }: { readonly id: string; readonly bridge: MachineDefinition['bridge'] },
+  data: SeedData,
+  keepsWaiting = false,
+): Promise<void> {
+  // Without a configuration, cloud-init asks the LAN by DHCP.
+  const { networkConfig = bridge === undefined ? DEFAULT_NETWORK_CONFIG : undefined, userData } = data
   const volume = makeSeed({ userData, networkConfig, hostname: hostnameOf(id), digest: digestOf(data) }, WAITING_AT)
   await writeDisk({ files, qemu, index: 'cloud-init' }, 0, keepsWaiting ? volume : Buffer.concat([volume], BUILT_IN_BYTES['cloud-init']))
 }

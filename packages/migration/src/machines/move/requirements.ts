@@ -1,4 +1,5 @@
 // What must be the same on both nodes. The source puts it into the manifest, and the target compares it with its own before any state is sent.
+import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
@@ -41,10 +42,12 @@ const MAX_NAMED = 8
  * @param bases - The digests of the bases that a running QEMU has open. Without them, the files that the definition names are read.
  */
 export async function requirementsOf(definition: MachineDefinition, bases?: readonly string[]): Promise<Requirements> {
-  const { cpu, cpus, disks, memory } = definition
+  const { bridge, cpu, cpus, disks, mac, memory } = definition
   const all: Record<string, string> = {
+    ...withoutUndefined({ bridge, mac }),
     memory: sizeText(memory),
-    cpus: `${cpus}`,
+    // 3.4.0 compares only the keys that it knows. With a file of its own, it would take the machine and boot it without its network.
+    cpus: bridge === undefined ? `${cpus}` : `${cpus} (and a card on the bridge ${bridge}, for which 3.4.0 is too old)`,
     cpu,
     disks: disks.map(diskText).join(', ') || 'none',
   }
@@ -60,10 +63,12 @@ function diskText({ name, role, size }: MachineDefinition['disks'][number], inde
 
 /** @throws `ERR_MACHINE_DIFFERS` with the first key in which this node's definition differs */
 export async function requireSameDefinition(definition: MachineDefinition, theirs: Requirements): Promise<void> {
+  const { bridge, file } = definition
+  if (bridge !== theirs['bridge']) throw differs(file, '"bridge" is', bridge ?? 'absent', theirs['bridge'] ?? 'absent')
   for (const [key, value] of Object.entries(await requirementsOf(definition))) {
     if (theirs[key] === value) continue
     const what = key.endsWith('.base') ? `the base image ("${key}") is another one:` : `"${key}" is`
-    throw differs(definition.file, what, value, theirs[key])
+    throw differs(file, what, value, theirs[key])
   }
 }
 

@@ -1,5 +1,6 @@
 import type { DoorStatus, GuestNetwork, GuestNetworkSite, NodeId, PlacedGuest, WorkloadId } from '@dwcp/interface'
 import { addressIn, DOORS, MACHINES } from './addresses.js'
+import type { BridgeCable } from './bridge-cable.js'
 import type { Run } from './cable.js'
 import { Door } from './door.js'
 import { FrameExchange } from './frame-exchange.js'
@@ -33,6 +34,7 @@ export class FleetSwitch implements GuestNetwork {
   readonly #site: GuestNetworkSite
   readonly #self: NodeId
   readonly #guests: ReadonlyMap<WorkloadId, LocalGuest>
+  readonly #bridged: ReadonlyMap<WorkloadId, { readonly cable: BridgeCable }>
   readonly #portsOf: (definition: string) => Promise<readonly string[]>
   readonly #exchange: FrameExchange
   readonly #entries = new Map<WorkloadId, Entry>()
@@ -48,7 +50,9 @@ export class FleetSwitch implements GuestNetwork {
     site: GuestNetworkSite,
     guests: ReadonlyMap<WorkloadId, LocalGuest>,
     portsOf: (definition: string) => Promise<readonly string[]>,
+    bridged: ReadonlyMap<WorkloadId, { readonly cable: BridgeCable }> = new Map(),
   ) {
+    this.#bridged = bridged
     this.#site = site
     this.#self = site.transport.self
     this.#guests = guests
@@ -155,6 +159,16 @@ export class FleetSwitch implements GuestNetwork {
     if (target !== undefined) this.#exchange.send(target, { kind: 'pass', workload: id, origin }, frames)
   }
 
+  /** The way to the target of the present move of a guest on a bridge. */
+  passing(workload: WorkloadId): (frames: readonly Buffer[]) => void {
+    const target = this.#site.destinationOf(workload)
+    return (frames) => {
+      if (target === undefined || this.#isClosed) return
+      this.#exchange.send(target, { kind: 'pass', workload, origin: this.#self }, frames)
+      this.#timer ??= this.#site.clock.after(TICK_MS, () => this.#tick())
+    }
+  }
+
   [Symbol.dispose](): void {
     for (const id of this.#entries.keys()) this.#close(id)
     this.#isClosed = true
@@ -164,6 +178,7 @@ export class FleetSwitch implements GuestNetwork {
 
   #fromNode({ epoch = 0, kind, origin, workload }: Label, frames: readonly Buffer[]): void {
     if (kind === 'out') return this.#toDoor(workload, { node: origin, epoch }, frames)
+    if (kind === 'pass') this.#bridged.get(workload)?.cable.deliver(frames)
     const guest = this.#guests.get(workload)
     if (origin !== this.#self) guest?.learn(origin, frames)
     if (guest !== undefined) guest.cable.deliver({ origin, frames })
@@ -260,7 +275,8 @@ export class FleetSwitch implements GuestNetwork {
       }
       entry.door.tick(nowMs)
     }
-    this.#timer = this.#entries.size > 0 ? this.#site.clock.after(TICK_MS, () => this.#tick()) : undefined
+    if (this.#entries.size === 0) this.#exchange.keepOnly((node) => this.#site.nodes().includes(node))
+    this.#timer = this.#entries.size > 0 || !this.#exchange.isIdle ? this.#site.clock.after(TICK_MS, () => this.#tick()) : undefined
   }
 
   #close(id: WorkloadId): void {

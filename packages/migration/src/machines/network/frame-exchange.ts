@@ -44,6 +44,11 @@ export class FrameExchange implements Disposable {
     this.#receiving = site.transport.receive(CHANNEL, (from, payload) => this.#receive(from, payload))
   }
 
+  /** Whether all frames that were sent are acknowledged. */
+  get isIdle(): boolean {
+    return this.#links.values().every((link) => link.isIdle)
+  }
+
   send(to: NodeId, label: Label, frames: readonly Buffer[]): void {
     const link = this.#links.get(to) ?? new FrameLink((message) => this.#post(to, message), this.#site.clock)
     this.#links.set(to, link)

@@ -37,6 +37,7 @@ import { guestMemoryOf } from '../memory-padding.js'
 import type { MoveSite } from '../move/move-site.js'
 import { requirementsOf } from '../move/requirements.js'
 import { MachineSource } from '../move/source/machine-source.js'
+import type { BridgeCable } from '../network/bridge-cable.js'
 import type { Cable } from '../network/cable.js'
 import { removeLinks } from '../primary/linked-disks.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
@@ -59,8 +60,9 @@ export class Machine implements HostedWorkload {
   readonly timing: WorkloadTiming = { fixedPauseMs: 30, downtimeMs: 300, patience: 6 }
   readonly finished: Promise<HostedEnd>
   readonly orders: NonNullable<HostedWorkload['orders']>
-  /** Both are present if its definition has "ports". */
-  readonly cable: Cable | undefined
+  /** Present if its frames pass its node. */
+  readonly cable: Cable | BridgeCable | undefined
+  /** Present if its definition has "ports". */
   readonly network: HostedWorkload['network']
   /** Present if the machine is durable. */
   readonly replica: ReplicatedDisks | undefined
@@ -85,7 +87,7 @@ export class Machine implements HostedWorkload {
     const { baselines, network } = site
     const { definition, id, run } = record
     this.cable = network.cableOf(record, qemu)
-    this.network = this.cable && portsOf(record)
+    this.network = definition.ports && portsOf(record)
     this.id = id
     this.#run = run
     this.#definition = definition
@@ -134,7 +136,7 @@ export class Machine implements HostedWorkload {
       definition: () => this.#definition,
     })
     const probe: Machine['orders'][string] = ({ port }, signal) => network.probe(id, Number(port), signal)
-    this.orders = { ...this.#orders.table, ...(this.cable && { probe }) }
+    this.orders = { ...this.#orders.table, ...(this.network && { probe }) }
     const { closed, events } = qemu.qmp
     let reason: string | undefined
     // A durable machine is booted again, unless its guest has chosen to end.

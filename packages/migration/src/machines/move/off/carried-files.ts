@@ -35,14 +35,15 @@ const Image = v.object({
  * @throws `ERR_MIGRATION_UNSUPPORTED` if the guest writes to a drive that would stay behind
  */
 export async function findDrives(files: MachineFiles, id: string, launch: Launch): Promise<FoundDrives> {
-  const { definition } = launch
+  // The trial needs no bridge, so a machine can leave a host that has lost its own.
+  const { mac: _mac, ...definition } = launch.definition
   const trial = new MachineFiles(`${files.directory}.trial`)
   let qemu: QemuProcess | undefined
   try {
     await trial.create()
     await trial.writeRecord({ id, run: '', definition })
     await createDisks(trial, definition, true)
-    qemu = await QemuProcess.launch(trial, launch)
+    qemu = await QemuProcess.launch(trial, { ...launch, definition })
     const drives = await readDrives(qemu.qmp, definition)
     const carried = new Map(files.disksOf(definition).map((path) => [basename(path), path]))
     for (const { image, isReadOnly, kind } of drives) {

@@ -25,6 +25,7 @@ import type { GuestCondition } from '../../guest/guest-condition.js'
 import { activateDrives, GuestPause, letGuestRun } from '../../guest/guest-pause.js'
 import { restoreActions } from '../../guest/guest-power.js'
 import type { MachineFiles, MachineRecord } from '../../machine-files.js'
+import { BridgeCable } from '../../network/bridge-cable.js'
 import type { Cable } from '../../network/cable.js'
 import { activateDisks, stopOwnServer } from '../../own-server.js'
 import type { ReplicatedDisks } from '../../primary/replicated-disks.js'
@@ -46,7 +47,7 @@ interface SourceParts {
   readonly baselines: BaselineFiles
   readonly backups: LiveBackups
   readonly condition: GuestCondition
-  readonly cable: Cable | undefined
+  readonly cable: Cable | BridgeCable | undefined
   readonly replica: ReplicatedDisks | undefined
   readonly finished: Promise<HostedEnd>
   readonly standby: { readonly isWaiting: boolean }
@@ -161,7 +162,7 @@ export class MachineSource {
     const reused = noneReused()
     this.reusedBytes = reused
     const digest = createTransferDigest(await loadHash())
-    const pause = new GuestPause(qemu, files, record.run)
+    const pause = new GuestPause(qemu, files, record.run, cable instanceof BridgeCable ? () => cable.hold() : undefined)
     this.#pause = pause
     let unusedState = prefetchAs
     try {

@@ -22,6 +22,7 @@ import { machineError, namingFullDisk } from '../../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../../guest/guest-pause.js'
 import type { MachineFiles, MachineRecord } from '../../machine-files.js'
+import { BridgeCable } from '../../network/bridge-cable.js'
 import type { Cable } from '../../network/cable.js'
 import { activateDisks } from '../../own-server.js'
 import type { ReplicaDisks } from '../../primary/linked-disks.js'
@@ -105,7 +106,7 @@ export class MachineTarget implements HostingTarget {
   #files: MachineFiles | undefined
   #qemu: QemuProcess | undefined
   #watch: HangWatch | undefined
-  #cable: Cable | undefined
+  #cable: Cable | BridgeCable | undefined
   #prepared: Prepared | undefined
   #writer: StreamWriter | undefined
   #isToRun = true
@@ -260,6 +261,7 @@ export class MachineTarget implements HostingTarget {
     // The frames of the pause arrive before the guest does.
     this.#cable = this.#site.network.cableOf(record, qemu)
     await Promise.all([
+      this.#cable instanceof BridgeCable && this.#cable.attached,
       qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true }),
       qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }),
     ])

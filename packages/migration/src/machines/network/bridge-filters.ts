@@ -1,0 +1,137 @@
+// The filters through which a node gets and gives the frames of a durable guest on a bridge (docs/wire/bridges.md).
+import { close, readdirSync, readlinkSync, writeSync } from 'node:fs'
+import type { Socket } from 'node:net'
+import { borrowDescriptor } from '@dwcp/native-rdma/pipe'
+import { NETDEV } from './bridge-card.js'
+import { NO_DATA } from './packets.js'
+
+/** What the filters need of a running QEMU. */
+export interface FilteredQemu {
+  readonly pid: number
+  readonly qmp: { call(execute: string, values?: object): Promise<unknown> }
+  pathOf(name: string): string
+  accept(name: string, signal: AbortSignal, makeConnect: () => Promise<unknown>, reusesBuffers: boolean): Promise<Socket>
+}
+
+/** A frame behind its virtio header, which says what is left to do about its checksums and its segments. */
+export interface TapFrame {
+  readonly bytes: Buffer
+  readonly headerBytes: number
+}
+
+/** Both ways of frames that a node can take. */
+export interface BridgeFilters {
+  toLan(bytes: Buffer): void
+  /** Takes frames with their lengths before them. */
+  toGuest(frames: readonly Buffer[]): void
+  /** Decides whether the LAN's frames go to the node or straight to the guest. It holds from QEMU's next command on. */
+  divert(isDiverted: boolean): void
+}
+
+interface Listeners {
+  fromGuest(frames: readonly TapFrame[]): void
+  fromLan(frames: readonly TapFrame[]): void
+}
+
+/** QEMU calls the way from the guest to its tap device `rx`. Frames pass the filters of that way from the last to the first. */
+const FILTERS = {
+  fromguest: { end: 'outdev', queue: 'rx', vnet_hdr_support: true },
+  tolan: { end: 'indev', queue: 'rx', position: 'head' },
+  fromlan: { end: 'outdev', queue: 'tx', vnet_hdr_support: true },
+  toguest: { end: 'indev', queue: 'tx' },
+} as const
+/** The most that waits for a QEMU that does not read. */
+const MAX_UNREAD_BYTES = 8 << 20
+const PREFIX_BYTES = 8
+
+/** Puts the length of a frame before it. */
+export function withLength(bytes: Buffer): Buffer {
+  const frame = Buffer.allocUnsafe(4 + bytes.length)
+  bytes.copy(frame, frame.writeUInt32BE(bytes.length))
+  return frame
+}
+
+/**
+ * Replaces the filters of an earlier process, which may have left half a frame in one. The LAN's frames are diverted at first.
+ *
+ * @param signals - `sending` ends the way to the LAN, and `all` the others.
+ */
+export async function attachFilters(
+  qemu: FilteredQemu,
+  listeners: Listeners,
+  signals: Readonly<Record<'all' | 'sending', AbortSignal>>,
+): Promise<BridgeFilters> {
+  const { qmp } = qemu
+  const attach = async (name: keyof typeof FILTERS, signal: AbortSignal, hear?: Listeners['fromLan']): Promise<Socket> => {
+    const { end, ...filter } = FILTERS[name]
+    const id = `dwcp-${name}`
+    // A new QEMU has neither.
+    await Promise.allSettled([qmp.call('object-del', { id }), qmp.call('chardev-remove', { id })])
+    const addr = { type: 'unix', data: { path: qemu.pathOf(`${name}.sock`) } }
+    const add = (): Promise<unknown> => qmp.call('chardev-add', { id, backend: { type: 'socket', data: { addr, server: false } } })
+    const socket = await qemu.accept(`${name}.sock`, signal, add, false)
+    // QEMU stands still while it cannot write a frame, so the socket is read from now on, and never paused.
+    readFrames(socket, hear)
+    await qmp.call('object-add', { 'qom-type': 'filter-redirector', id, netdev: NETDEV, [end]: id, ...filter })
+    return socket
+  }
+  const [toGuest, toLan] = await Promise.all([
+    attach('toguest', signals.all),
+    attach('tolan', signals.sending),
+    attach('fromlan', signals.all, listeners.fromLan),
+    attach('fromguest', signals.all, listeners.fromGuest),
+  ])
+  signals.sending.throwIfAborted()
+  // A frame that QEMU had to write would wait while that is frozen, and might then go out after a failover.
+  const tap = borrowTap(qemu.pid)
+  if (tap !== undefined) signals.sending.addEventListener('abort', () => close(tap, () => undefined))
+  return {
+    toLan(bytes) {
+      if (signals.sending.aborted) return
+      if (tap === undefined) return writeBounded(toLan, withLength(bytes))
+      try {
+        writeSync(tap, bytes)
+      } catch {
+        // The kernel refuses a malformed frame, and all while the device is down. They are lost, as they would be under QEMU.
+      }
+    },
+    toGuest: (frames) => writeBounded(toGuest, Buffer.concat(frames)),
+    divert(isDiverted) {
+      // This fails only when QEMU has ended.
+      qmp.call('qom-set', { path: '/objects/dwcp-fromlan', property: 'status', value: isDiverted ? 'on' : 'off' }).catch(() => undefined)
+    },
+  }
+}
+
+/** Each frame has its length and that of its header before it. */
+function readFrames(socket: Socket, hear: Listeners['fromLan'] | undefined): void {
+  let rest = NO_DATA
+  socket.resume().on('data', (read: Buffer) => {
+    rest = rest.length === 0 ? read : Buffer.concat([rest, read])
+    const frames: TapFrame[] = []
+    while (rest.length >= PREFIX_BYTES && rest.length >= PREFIX_BYTES + rest.readUInt32BE()) {
+      const end = PREFIX_BYTES + rest.readUInt32BE()
+      frames.push({ bytes: rest.subarray(PREFIX_BYTES, end), headerBytes: rest.readUInt32BE(4) })
+      rest = rest.subarray(end)
+    }
+    if (frames.length > 0) hear?.(frames)
+  })
+}
+
+function writeBounded(socket: Socket, bytes: Buffer): void {
+  if (socket.writableLength < MAX_UNREAD_BYTES) socket.write(bytes)
+}
+
+/** A durable machine has no other tap device. Undefined where the system does not let this process have it. */
+function borrowTap(pid: number): number | undefined {
+  const isTap = (name: string): boolean => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${name}`) === '/dev/net/tun'
+    } catch {
+      // QEMU has closed that one meanwhile.
+      return false
+    }
+  }
+  const name = readdirSync(`/proc/${pid}/fd`).find(isTap)
+  return name === undefined ? undefined : borrowDescriptor(pid, Number(name))
+}

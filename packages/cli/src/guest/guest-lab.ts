@@ -20,6 +20,8 @@ export interface GuestOptions {
   /** With these keys of a definition, the guest has its node's network and not the lab's. Its servers listen on 6379 and 80. */
   readonly ports?: readonly string[]
   readonly allow?: readonly string[]
+  /** With this key of a definition, the guest is on that bridge and not in the lab's network. It has the address 10.0.2.15/24 there. */
+  readonly bridge?: string
   /** Further arguments of QEMU. */
   readonly args?: readonly string[]
   /** Further words on the kernel's command line. */
@@ -29,7 +31,7 @@ export interface GuestOptions {
 /** A machine's definition, as a node reads it from a file. */
 export interface GuestDefinition
   extends Required<Pick<GuestOptions, 'disks' | 'accelerator' | 'args'>>,
-    Pick<GuestOptions, 'ports' | 'allow'> {
+    Pick<GuestOptions, 'ports' | 'allow' | 'bridge'> {
   readonly memory: `${number}KiB`
 }
 
@@ -76,7 +78,8 @@ export async function openGuestLab(options: BuildGuestOptions = {}): Promise<Gue
   const network = await openGuestNetwork()
   return {
     ...network,
-    async define({ memoryMiB = 128, disks = [], accelerator = 'tcg', args = [], kernelArgs = [], ports, allow } = {}, name = 'machines') {
+    async define({ memoryMiB = 128, disks = [], accelerator = 'tcg', args = [], kernelArgs = [], ...card } = {}, name = 'machines') {
+      const { allow, bridge, ports } = card
       const folder = join(network.directory, name)
       if ((await mkdir(folder, { recursive: true })) !== undefined)
         for (const file of ['vmlinuz', 'initrd']) await symlink(join(files, file), join(folder, file))
@@ -86,8 +89,8 @@ export async function openGuestLab(options: BuildGuestOptions = {}): Promise<Gue
         memory: `${memoryMiB * 1024 + paddingKiB}KiB`,
         accelerator,
         disks,
-        ...withoutUndefined({ ports, allow }),
-        args: ['-nodefaults', ...boot, ...(ports ? network.unpluggedArgs : network.args), ...args],
+        ...withoutUndefined({ ports, allow, bridge }),
+        args: ['-nodefaults', ...boot, ...((ports ?? bridge) ? network.unpluggedArgs : network.args), ...args],
       }
       await writeFile(join(folder, 'guest.json'), JSON.stringify(definition, undefined, 2))
       return { folder, definition }

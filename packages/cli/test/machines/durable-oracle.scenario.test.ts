@@ -1,6 +1,8 @@
 // A durable machine whose Redis syncs each write goes through kills, cuts and moves, while a client at each node raises one counter.
 // Every other fault finds a standby, which a move then adopts.
 // DWCP_DURABLE_FAULTS is the number of faults. DWCP_DURABLE_PLANT=1 lets Redis answer without syncing, which the oracle must find.
+// With DWCP_DURABLE_BRIDGE=1 the guest is on the bridge of the LAN lab, which needs root. One client there speaks TCP and one UDP, and the
+// switch must never hear two copies. DWCP_DURABLE_PLANT=gate lets the frames bypass the gate.
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { open, readFile } from 'node:fs/promises'
@@ -11,10 +13,12 @@ import { eventuallyWithin } from '@dwcp/compliance'
 import type { CopiesReport, WorkloadStatus } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
 import type { DoorStatus } from '@dwcp/interface'
+import { addLanServers, canOpenLan, openLan } from '@dwcp/sim/lan'
 import { expect, test } from 'vitest'
 import { connectRedis } from '../../src/guest/redis-connection.ts'
 import { openGuestLab } from '../../src/guest.ts'
-import { CounterJudge } from './counter-judge.ts'
+import { CounterJudge, type Question } from './counter-judge.ts'
+import { LanWatch } from './lan-watch.ts'
 import { rotPages } from './rot-pages.ts'
 import { HOSTS, type HostName, ThreeHosts } from './three-hosts.ts'
 import { canRunGuest } from './two-nodes.ts'
@@ -23,8 +27,14 @@ const FAULTS = Number(process.env['DWCP_DURABLE_FAULTS'] ?? 2)
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
 /** `DWCP_DURABLE_KINDS=rotted,preparation` takes turns among the faults whose names have these words. */
 const ONLY = process.env['DWCP_DURABLE_KINDS']?.split(',') ?? []
+const IS_BRIDGED = process.env['DWCP_DURABLE_BRIDGE'] === '1'
+const GUEST = '10.0.2.15'
 const MKE2FS = '/sbin/mke2fs'
 const BOOT_OF_REDIS = "return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')"
+/** The same with the next number, behind the argument. */
+const BOOT_AND_NUMBER = `${BOOT_OF_REDIS.replace('return', "return ARGV[1] .. ' ' ..")} .. ' ' .. redis.call('INCR', 'count')`
+/** How long a client rests between its questions. The emulated guest's answers take most of the processor time of a run. */
+const REST_MS = IS_BRIDGED ? 50 : 20
 /** A client gives its connection up after this silence. */
 const SILENCE_MS = 10_000
 /** How many times each end of a move renames or deletes a file from the pause until the former owner is a replica, at most. */
@@ -58,31 +68,35 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     execFileSync(MKE2FS, ['-q', '-t', 'ext4', '-b', '4096', from, '64M'])
     // Over a `base`, a move to a replica would not refer to the disk.
     const disks = [{ size: '64MiB', from }]
-    const { folder } = await lab.define({ disks, ports: ['0:6379', '0:80'] })
-    await using hosts = new ThreeHosts(lab.directory, folder)
+    const card = IS_BRIDGED ? { bridge: 'br0', kernelArgs: ['rdinit=/lan-init'] } : { ports: ['0:6379', '0:80'] }
+    const { folder } = await lab.define({ disks, ...card })
+    expect(canOpenLan || !IS_BRIDGED, 'the LAN lab has root and its programs').toBe(true)
+    await using lan = IS_BRIDGED ? await openLan(lab.directory) : undefined
+    if (lan) addLanServers(folder)
+    const forwarded: Record<number, number> | undefined = lan && { 80: await lan.forward(GUEST, 80), 6379: await lan.forward(GUEST, 6379) }
+    await using hosts = new ThreeHosts(lab.directory, folder, undefined, lan)
+    const watch = lan && new LanWatch(lan, hosts)
     await hosts.open()
     const judge = new CounterJudge()
+    const found = (): readonly string[] => [...(watch?.faults ?? []), ...judge.faults]
+    let datagrams = 0
     const random = seededRandom(SEED)
     const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T
     const othersOf = (owner: HostName): readonly HostName[] => HOSTS.filter((name) => name !== owner)
     const portOn = async (name: HostName, wanted: number): Promise<number> => {
-      const port = (await hosts.call<Status>(name, 'status')).doors?.[0]?.ports.find(({ guestPort }) => guestPort === wanted)?.port
+      const port =
+        forwarded?.[wanted] ??
+        (await hosts.call<Status>(name, 'status')).doors?.[0]?.ports.find(({ guestPort }) => guestPort === wanted)?.port
       if (!port) throw new Error(`${name} does not publish the port ${wanted}`)
       return port
     }
     /** Waits until one host runs the machine and its keeper has a whole copy. */
-    const settled = (): Promise<HostName> =>
-      eventually(async () => {
-        const all = await Promise.all(HOSTS.map(async (name) => (await hosts.call<Status>(name, 'status')).workloads))
-        const owners = HOSTS.filter((_, at) =>
-          all[at]?.some(({ durable, state }) => state === 'running' && durable?.condition === 'running'),
-        )
-        expect(owners, JSON.stringify(all)).toHaveLength(1)
-        return owners[0] as HostName
-      })
+    const settled = (): Promise<HostName> => eventually(() => hosts.owner())
     const answers = async (more: number): Promise<void> => {
-      const until = judge.answers + more
-      await eventually(() => expect(judge.faults.length > 0 || judge.answers >= until, 'the guest answers').toBe(true))
+      const counts = (): readonly number[] => (lan ? [judge.answers - datagrams, datagrams] : [judge.answers])
+      const before = counts()
+      const hasAnswered = (): boolean => counts().every((count, at) => count >= (before[at] ?? 0) + more / before.length)
+      await eventually(() => expect(found().length > 0 || hasAnswered(), `the guest answers: ${before} and then ${counts()}`).toBe(true))
     }
     const takenOver = async (): Promise<void> => {
       const before = judge.boots.length
@@ -111,6 +125,11 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       hosts.cut(name)
       await meanwhile()
       hosts.cut(undefined)
+    }
+    /** The former owner wakes when its successor has answered. */
+    const freezeFor = async (name: HostName, what: { readonly node?: boolean; readonly guest?: boolean }): Promise<void> => {
+      using _frozen = hosts.freeze(name, what)
+      await takenOver()
     }
     const moment = (): Promise<void> => delay(random() * 4000)
     /** Moves the machine, mostly to its replica, and causes a fault on one end at a step of the pause. */
@@ -148,13 +167,19 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       // The replica may find its rot first, and so may a check in the background.
       await move(owner, to).catch(() => undefined)
       await verified()
-      const found = await inGuest(`echo 3 > /proc/sys/vm/drop_caches; grep -c ${word}-rots /data/fresh; true`)
-      expect(found, 'the fresh file, read from the disk').toMatch(/^1/)
+      const lines = await inGuest(`echo 3 > /proc/sys/vm/drop_caches; grep -c ${word}-rots /data/fresh; true`)
+      expect(lines, 'the fresh file, read from the disk').toMatch(/^1/)
     }
     // A short run has the first ones.
     const faults: Readonly<Record<string, (owner: HostName) => Promise<unknown>>> = {
       move: (owner) => move(owner),
       'cut off the owner until a keeper answers': (owner) => cutFor(owner, () => takenOver().then(() => answers(20))),
+      ...(lan && {
+        'freeze the host of the owner until a keeper answers': (owner: HostName) => freezeFor(owner, { node: true, guest: true }),
+        'kill the node of the owner until a keeper answers': (owner: HostName) => killFor(owner, false, takenOver),
+        'freeze the node of the owner until a keeper answers': (owner: HostName) => freezeFor(owner, { node: true }),
+        'freeze the guest until a keeper answers': (owner: HostName) => freezeFor(owner, { guest: true }),
+      }),
       'kill the host of the owner': (owner) => killFor(owner, true, takenOver),
       'kill the node of the owner for a moment': (owner) => killFor(owner, false, moment),
       'kill the guest': (owner) => Promise.all([takenOver(), hosts.kill(owner, { guest: true })]),
@@ -229,14 +254,14 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     await guest.syncWrites()
     await guest.shell(`(head -c 2097152 /dev/urandom; echo ${ROTS}; head -c 2097152 /dev/urandom) > /data/ballast; sync`)
     let isOver = false
-    const clients = HOSTS.map(async (name) => {
+    const clients = HOSTS.slice(0, lan ? 1 : undefined).map(async (name) => {
       const raise = async (): Promise<void> => {
         using redis = await connectRedis(await portOn(name, 6379))
         const silence = setTimeout(() => redis[Symbol.dispose](), SILENCE_MS)
         using _timer = { [Symbol.dispose]: () => clearTimeout(silence) }
-        if (process.env['DWCP_DURABLE_PLANT']) await redis.call('CONFIG', 'SET', 'appendfsync', 'no')
+        if (process.env['DWCP_DURABLE_PLANT'] === '1') await redis.call('CONFIG', 'SET', 'appendfsync', 'no')
         const boot = await redis.call('EVAL', BOOT_OF_REDIS, '0')
-        for (; !isOver; await delay(20)) {
+        for (; !isOver; await delay(REST_MS)) {
           silence.refresh()
           const question = judge.ask()
           judge.answer(question, boot, Number(await redis.call('INCR', 'count')))
@@ -245,15 +270,37 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       // A connection ends with its node, and with the guest's boot.
       while (!isOver) await raise().catch(() => delay(200))
     })
+    await using udp = await lan?.udp('udp4')
+    if (udp) {
+      // It goes on asking whether it gets answers or not. So a former owner that wakes has some to give.
+      const questions = new Map<number, Question>()
+      udp.on('message', (message) => {
+        const [, number, boot = '', value] = /\n(\d+) (\w+) (\d+)\r/.exec(String(message)) ?? []
+        const question = questions.get(Number(number))
+        // A network may repeat a datagram.
+        if (question === undefined || !questions.delete(Number(number))) return
+        judge.answer(question, boot, Number(value))
+        datagrams++
+      })
+      const ask = async (): Promise<void> => {
+        for (let number = 0; !isOver; await delay(REST_MS)) {
+          questions.set(++number, judge.ask())
+          udp.send(`EVAL "${BOOT_AND_NUMBER}" 0 ${number}\r\n`, 6379, GUEST, () => undefined)
+        }
+      }
+      clients.push(ask())
+    }
 
     const done = new Map<string, number>()
     try {
       const names = Object.keys(faults)
       // Kills, cuts and moves are equally likely, however many sorts each has. Half of all faults come in the pause of a move.
-      const kinds = ['kill', 'cut', 'move', 'in', 'in', 'in'].map((verb) => names.filter((name) => name.startsWith(verb)))
+      const kinds = ['kill', 'cut', 'move', 'in', 'in', 'in', ...(lan ? ['freeze'] : [])].map((verb) =>
+        names.filter((name) => name.startsWith(verb)),
+      )
       const chosen = ONLY.flatMap((words) => names.filter((name) => name.includes(words)))
       await answers(20)
-      for (let index = 0; index < FAULTS && judge.faults.length === 0; index++) {
+      for (let index = 0; index < FAULTS && found().length === 0; index++) {
         const name = chosen[index % chosen.length] ?? names[index] ?? pick(pick(kinds))
         const owner = await settled()
         standby = index % 2 === 0 ? await replicaOf(owner, random() < 0.75) : undefined
@@ -266,6 +313,7 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
         await faults[name]?.(owner)
         await settled()
         await answers(20)
+        if (watch && found().length === 0) await eventually(async () => expect(watch.places.at(-1), 'its place').toBe(await settled()))
         done.set(name, (done.get(name) ?? 0) + 1)
       }
     } finally {
@@ -274,9 +322,10 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       await Promise.all(clients)
       const counts = [...done].map(([name, count]) => `${count} × ${name}`).join(', ')
       process.stderr.write(
-        `DWCP_SEED=${SEED}: ${judge.answers} answers of ${judge.boots.length} boots, ${adoptions} adopted standbys; ${counts}\n`,
+        `DWCP_SEED=${SEED}: ${judge.answers} answers of ${judge.boots.length} boots, ${adoptions} adopted standbys${watch ? `, ${datagrams} by UDP, ${watch.places.length} places on the LAN` : ''}; ${counts}\n`,
       )
     }
-    expect(judge.faults.slice(0, 5)).toEqual([])
+    expect(found().slice(0, 5)).toEqual([])
+    if (watch) expect(watch.macs.size, 'its MAC addresses').toBe(1)
   },
 )

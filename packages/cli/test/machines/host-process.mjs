@@ -7,7 +7,12 @@ const { logFile, ...options } = JSON.parse(process.argv[2])
 const plain = (_key, value) => (value instanceof Error || typeof value === 'bigint' ? String(value) : value)
 const log = (fields, message) => appendFileSync(logFile, `${new Date().toISOString()} ${message} ${JSON.stringify(fields, plain)}\n`)
 const logger = { debug: () => undefined, info: log, warn: log, error: log }
-const node = await startNode({ ...options, ...(logFile && { logger }), plaintext: true })
+const node = await startNode({ plaintext: true, ...options, ...(logFile && { logger }) })
+// The oracle of durable machines must find a guest whose frames do not wait at the gate.
+if (process.env['DWCP_DURABLE_PLANT'] === 'gate')
+  setInterval(() => {
+    if (node.workloads().some(({ state }) => state === 'running')) node.workload('guest', 'qemu').cable.gate = () => undefined
+  }, 100)
 process.on('message', ({ number, operation, args }) => {
   void (operation === 'trap' ? armTrap(args) : node.operations.call(operation, args)).then(
     (result) => process.send({ number, result }),

@@ -4,7 +4,9 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { killQemusIn } from '@dwcp/compliance'
+import type { WorkloadStatus } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
+import type { LanLab } from '@dwcp/sim/lan'
 
 export const HOSTS = ['a', 'b', 'c'] as const
 export type HostName = (typeof HOSTS)[number]
@@ -15,8 +17,10 @@ interface Host {
   port?: number | undefined
 }
 
-/** Further variables of a host's process, and further options of its node. */
-type SetUp = (name: HostName) => { readonly env?: NodeJS.ProcessEnv; readonly options?: object }
+/** Further variables of a host's process, further options of its node, and the command that starts Node. */
+type SetUp = (name: HostName) => { readonly env?: NodeJS.ProcessEnv; readonly options?: object; readonly node?: readonly string[] }
+
+const LAN_PORT = 7000
 
 /** Undefined for a client. */
 type CallerOf = (socket: Socket) => HostName | undefined
@@ -26,18 +30,23 @@ interface Link {
   readonly inner: Socket
 }
 
-/** A group of three processes that reach each other only through relays, so that one can be cut off while its clients still reach it. */
+/**
+ * A group of three processes, of which one can be cut off while its clients still reach it. They reach each other only through relays, or
+ * run on the hosts of a LAN lab.
+ */
 export class ThreeHosts implements AsyncDisposable {
   readonly #directory: string
   readonly #machines: string
   readonly #hosts = new Map<HostName, Host>()
   readonly #setUp: SetUp
+  readonly #lan: LanLab | undefined
   readonly #links = new Map<Socket, Link>()
   #isHeld: ((from: HostName, to: HostName) => boolean) | undefined
   #cutOff: HostName | undefined
   #calls = 0
 
-  constructor(directory: string, machines: string, setUp: SetUp = () => ({})) {
+  constructor(directory: string, machines: string, setUp: SetUp = () => ({}), lan?: LanLab) {
+    this.#lan = lan
     this.#setUp = setUp
     this.#directory = directory
     this.#machines = machines
@@ -53,18 +62,24 @@ export class ThreeHosts implements AsyncDisposable {
   }
 
   async start(id: HostName): Promise<void> {
-    const { env, options: further } = this.#setUp(id)
+    const { env, options: further, node = [process.execPath] } = this.#setUp(id)
     const peers = Object.fromEntries(HOSTS.filter((name) => name !== id).map((name) => [name, this.addressOf(name)]))
     // Shared memory would go around the relays.
     const options = { id, dataDirectory: join(this.#directory, id), machines: this.#machines, carriers: [], group: { members: HOSTS } }
-    const words = [JSON.stringify({ ...options, ...further, peers, advertise: this.addressOf(id) })]
+    const onLan = this.#lan && {
+      listen: { host: this.#lan.addressOf(id), port: LAN_PORT },
+      plaintext: 'trusted-network',
+    }
+    const [execPath = '', ...execArgv] = this.#lan?.command(id, node) ?? node
+    const words = [JSON.stringify({ ...options, ...onLan, ...further, peers, advertise: this.addressOf(id) })]
     const host = this.#host(id)
-    host.child = fork(join(import.meta.dirname, 'host-process.mjs'), words, { execArgv: [], env: { ...process.env, ...env } })
+    host.child = fork(join(import.meta.dirname, 'host-process.mjs'), words, { execPath, execArgv, env: { ...process.env, ...env } })
     host.child.on('error', () => undefined)
     host.port = await answerOf<number>(host.child, 0)
   }
 
   addressOf(name: HostName): string {
+    if (this.#lan) return `${this.#lan.addressOf(name)}:${LAN_PORT}`
     return `127.0.0.1:${(this.#host(name).relay.address() as AddressInfo).port}`
   }
 
@@ -79,21 +94,42 @@ export class ThreeHosts implements AsyncDisposable {
     return answerOf(child, this.#calls, timeoutMs)
   }
 
+  /** The one host on which the guest runs, with whole copies on its replicas. @throws if there is none */
+  async owner(): Promise<HostName> {
+    const all = await Promise.all(HOSTS.map(async (name) => (await this.call<{ workloads: WorkloadStatus[] }>(name, 'status')).workloads))
+    const isSettled = ({ durable, state }: WorkloadStatus): boolean => state === 'running' && durable?.condition === 'running'
+    const [owner, ...others] = HOSTS.filter((_, at) => all[at]?.some(isSettled))
+    if (owner === undefined || others.length > 0) throw new Error(`the guest has not settled: ${JSON.stringify(all)}`)
+    return owner
+  }
+
   /** Kills the node of a host, its guest's QEMU, or both, as when the host dies. */
   async kill(name: HostName, what: { readonly node?: boolean; readonly guest?: boolean }): Promise<void> {
     const host = this.#host(name)
     const { child } = host
-    const folder = machineDirectory(join(this.#directory, name, 'machines'), 'guest')
     if (what.node) [host.child, host.port] = [undefined, undefined]
     const exit = what.node && child?.kill('SIGKILL') ? once(child, 'exit') : undefined
-    const pid = attempt(() => Number(readFileSync(join(folder, 'pid'), 'utf8')))
-    // Only that QEMU has the machine's directory open as this descriptor.
-    if (what.guest && pid && attempt(() => readlinkSync(`/proc/${pid}/fd/3`)) === folder) process.kill(pid, 'SIGKILL')
+    const pid = this.#qemuOf(name)
+    if (what.guest && pid) process.kill(pid, 'SIGKILL')
     await exit
+  }
+
+  /** The process of the guest's QEMU on a host, also after that was killed. */
+  lastQemuOf(name: HostName): number | undefined {
+    return attempt(() => Number(readFileSync(join(this.#folderOn(name), 'pid'), 'utf8')))
+  }
+
+  /** Stops the node of a host, its guest's QEMU, or both, until the result is disposed. */
+  freeze(name: HostName, what: { readonly node?: boolean; readonly guest?: boolean }): Disposable {
+    const pids = [what.guest && this.#qemuOf(name), what.node && this.#host(name).child?.pid]
+    const send = (signal: NodeJS.Signals): void => pids.forEach((pid) => attempt(() => pid && process.kill(pid, signal)))
+    send('SIGSTOP')
+    return { [Symbol.dispose]: () => send('SIGCONT') }
   }
 
   /** Cuts one host off from the others, or none. */
   cut(name: HostName | undefined): void {
+    if (this.#lan) return this.#lan.cut(name)
     this.#cutOff = name
     const callerOf = this.#callers()
     for (const [socket, { to }] of this.#links) if (this.#isCut(socket, to, callerOf)) socket.destroy()
@@ -120,6 +156,16 @@ export class ThreeHosts implements AsyncDisposable {
 
   #host(name: HostName): Host {
     return this.#hosts.get(name) as Host
+  }
+
+  #folderOn(name: HostName): string {
+    return machineDirectory(join(this.#directory, name, 'machines'), 'guest')
+  }
+
+  #qemuOf(name: HostName): number | undefined {
+    const pid = this.lastQemuOf(name)
+    // Only that QEMU has the machine's directory open as this descriptor.
+    return pid && attempt(() => readlinkSync(`/proc/${pid}/fd/3`)) === this.#folderOn(name) ? pid : undefined
   }
 
   #isCut(socket: Socket, to: HostName, callerOf: CallerOf): boolean {

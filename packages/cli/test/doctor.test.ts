@@ -27,6 +27,7 @@ const IDS = [
   'qemu',
   'kvm',
   'processor',
+  'bridges',
   'kernel',
   'storage',
 ]

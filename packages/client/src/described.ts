@@ -136,6 +136,7 @@ export interface FleetMember {
   readonly labels: Readonly<Record<string, string>>
   /** The kinds of workloads that it runs. Absent for a node of a version that runs only WebAssembly programs. */ readonly kinds?: ReadonlyArray<string>
   /** What its drivers say of its host, by their kinds. Absent until they have said something, and for a node of 3.1.0 or earlier. */ readonly traits?: Readonly<Record<string, Readonly<Record<string, string>>>>
+  /** The bridges that it offers to machines. Absent until it has said which, and if it runs no machines. A node of 3.4.0 has none. */ readonly bridges?: ReadonlyArray<string>
   /** Its trust domain. Absent without a trust store, and until this node has had a session with it. */ readonly domain?: "trusted" | "untrusted"
   /** A draining node accepts no workloads. */ readonly isDraining: boolean
   /** Present while a disk of it takes no writes. It then gets no workloads and no copies. */ readonly disk?: "failed" | "full"
@@ -160,6 +161,7 @@ export interface FleetWorkload {
   /** Present while it stands still, as a machine does that is paused or has crashed. */ readonly condition?: { readonly name: string; readonly problem?: string }
   /** Present for an image that has the option `restart`: how often its command was started again since it was last off. */ readonly restarts?: number
   /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */ readonly whyEmulated?: string
+  /** Present for a machine on a bridge: the name of that, and the machine's MAC address. */ readonly bridge?: { readonly name: string; readonly mac: string }
   /** Present while a change waits, as for the next start of a machine, with what it is. */ readonly pending?: string
   /** Present for the machine of a container image. */ readonly image?: ImageStatus
   /** Present for a machine whose definition has `ports`. */ readonly network?: { readonly run: string; readonly ports: ReadonlyArray<string>; readonly definition: string }
@@ -370,6 +372,7 @@ export interface WorkloadInfo {
   /** The node from which it came last. */ readonly from?: string
   /** The kind of its driver. Absent for a WebAssembly program. */ readonly kind?: string
   /** Present while it stands still, as a machine does that is paused or has crashed. */ readonly condition?: { readonly name: string; readonly problem?: string }
+  /** Present for a machine on a bridge: the name of that, and the machine's MAC address. */ readonly bridge?: { readonly name: string; readonly mac: string }
   /** Present for a machine whose definition has `ports`. */ readonly network?: { readonly run: string; readonly ports: ReadonlyArray<string>; readonly definition: string }
   /** Tells it from all other workloads of that name, from its creation to its end. A node of 3.4.0 does not tell that of a program. */ readonly uid?: string
   /** Grows with each migration. */ readonly epoch?: number

@@ -1,5 +1,6 @@
 // The entry `@dwcp/core/machines`: virtual machines, for applications that look at their host or make the driver themselves.
 export {
+  type BridgeLack,
   buildKernel,
   createQemuDriver,
   findKernel,
@@ -7,6 +8,7 @@ export {
   type ImageReach,
   type ImageSecrets,
   imageReach,
+  inspectBridge,
   inspectHost,
   type LibvirtProgress,
   type LibvirtReport,

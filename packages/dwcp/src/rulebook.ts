@@ -8,6 +8,8 @@ export interface TenantRules {
   /** The hosts and the functions, among those of the node, that its programs may use. */
   readonly allowFetch?: readonly string[] | undefined
   readonly effects?: readonly string[] | undefined
+  /** The bridges, among those of the node, that its machines may be on. */
+  readonly bridges?: readonly string[] | undefined
 }
 
 /** A virtual machine that a spec declares. */
@@ -211,6 +213,13 @@ export class Rulebook implements NodeRules {
     if (workloads === undefined) return undefined
     const more = workloads.length > LISTED_MAX ? ` and ${workloads.length - LISTED_MAX} more` : ''
     return `${name} is a spec, and this takes one workload: name one of ${workloads.slice(0, LISTED_MAX).join(', ')}${more}`
+  }
+
+  /** Why a machine may not be on a bridge, whichever node offers that. */
+  whyNoBridge(workload: WorkloadId, bridge: string): string | undefined {
+    const tenant = this.tenantOf(workload)
+    if (tenant === undefined || tenant.bridges?.includes(bridge)) return undefined
+    return `the spec of the tenant ${tenant.name} has no ${bridge} in "bridges"`
   }
 
   tenantOf(workload: WorkloadId): TenantRules | undefined {

@@ -60,9 +60,10 @@ export interface HostingDriver extends WorkloadDriver {
   target(): HostingTarget
   /**
    * Says how much memory the workload of a spec would take, which becomes its demand. The spec has no image yet. If this node cannot
-   * run it, for example for lack of its definition, this throws the reason and `auto` goes on to the next node.
+   * run it, for example for lack of its definition, this throws the reason and `auto` goes on to the next node. With a `bridge`, the
+   * workload and its copies go only to nodes that offer that.
    */
-  inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean }>
+  inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean; readonly bridge?: string | undefined }>
   /** The node calls it once, and tells the fleet the result. It never rejects. */
   describeHost?(): Promise<HostTraits>
   /** The node calls it once, before any start. `hostsOf` gives the traits of the other nodes that may get a workload one day. */

@@ -302,6 +302,8 @@ export interface HostedWorkload extends Workload {
   readonly fields?: Readonly<Record<string, unknown>> | undefined
   /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
   readonly whyEmulated?: string | undefined
+  /** Present for a machine on a bridge: the name of that, and the machine's MAC address. */
+  readonly bridge?: { readonly name: string; readonly mac: string } | undefined
   /** Present while a change waits, with what it is. `onCondition` tells when this changes. */
   readonly pending?: string | undefined
   /** Whether its host keeps it from going on, as a process that hangs or a disk that fails does. A keeper then takes a durable one over. */

@@ -1,5 +1,6 @@
 export { writeReceivedArchive } from './machines/backup/archive-file.js'
 export { inspectArchive } from './machines/backup/machine-archives.js'
+export { type BridgeLack, inspectBridge } from './machines/bridge-host.js'
 export type { ImageSecrets } from './machines/containers/image-settings.js'
 export type { SecretsOf } from './machines/containers/image-start.js'
 export { buildKernel, findKernel, type ImageKernel } from './machines/containers/kernel.js'

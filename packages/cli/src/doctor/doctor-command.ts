@@ -13,10 +13,14 @@ export function addDoctorCommand(program: Command): void {
       `Tests the features of this host that DWCP can use. For each missing one it prints the reason and the remedy. The exit status is ${EXIT.failed} only if a required feature is missing.`,
     )
     .option('--dir <directory>', 'the data directory to check, whose node is asked for its fleet (default: the one that nodes use)')
+    .repeated(
+      '--bridge <name>',
+      'check that this user can put a machine on this bridge; can be repeated (default: those that the node offers)',
+    )
     .json()
-    .action(async ({ dir }: { readonly dir?: string }, { output }: Command) => {
+    .action(async ({ bridge, dir }: { readonly dir?: string; readonly bridge?: readonly string[] }, { output }: Command) => {
       const { examineHost, hasEverythingNeeded: isFit } = await import('./doctor.js')
-      const checks = await examineHost(dir === undefined ? stateRoot() : resolve(dir), dir === undefined ? [] : [dir])
+      const checks = await examineHost(dir === undefined ? stateRoot() : resolve(dir), dir === undefined ? [] : [dir], bridge)
       const fit = isFit(checks)
       print(checks, output)
       output.line()

@@ -3,6 +3,7 @@ import { system } from '@dwcp/base'
 import { findKernel, inspectHost, type MachineHost } from '@dwcp/core/machines'
 import { probeRdma } from '@dwcp/native-rdma'
 import * as addon from './addon-checks.js'
+import { checkBridges } from './bridge-check.js'
 import { type Check, type CheckDefinition, runCheck } from './check.js'
 import { checkCompiler, checkKernel, checkKvm, checkNode, checkQemu, checkStorage } from './host-checks.js'
 import * as network from './network-checks.js'
@@ -12,7 +13,11 @@ import { checkProcessor } from './processor-check.js'
 const ON_EACH_SYSTEM = ['node', 'zstd', 'lz4', 'xxh3', 'qemu', 'storage']
 
 /** Runs all checks one after the other, so that they do not disturb each other's measurements. */
-export async function examineHost(dataDirectory: string, nodeDirectories: readonly string[] = []): Promise<readonly Check[]> {
+export async function examineHost(
+  dataDirectory: string,
+  nodeDirectories: readonly string[] = [],
+  bridges?: readonly string[],
+): Promise<readonly Check[]> {
   let host: Promise<MachineHost> | undefined
   const definitions: readonly CheckDefinition[] = [
     { id: 'node', title: 'Node.js', needed: true, find: checkNode },
@@ -33,6 +38,7 @@ export async function examineHost(dataDirectory: string, nodeDirectories: readon
     { id: 'qemu', title: 'QEMU', find: async () => checkQemu(await (host ??= inspectHost())) },
     { id: 'kvm', title: 'KVM', find: async () => checkKvm(await (host ??= inspectHost())) },
     { id: 'processor', title: 'processor for images', find: async () => checkProcessor(await (host ??= inspectHost()), nodeDirectories) },
+    { id: 'bridges', title: 'bridges', find: () => checkBridges(bridges, nodeDirectories) },
     { id: 'kernel', title: 'kernel for images', find: () => checkKernel(findKernel(), existsSync('/etc/debian_version')) },
     { id: 'storage', title: 'data directory', needed: true, find: () => checkStorage(dataDirectory) },
   ]

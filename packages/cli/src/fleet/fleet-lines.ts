@@ -167,6 +167,7 @@ function workloadRow({
   condition,
   restarts,
   whyEmulated,
+  bridge,
   pending,
   standby,
 }: FleetWorkload): readonly string[] {
@@ -174,6 +175,7 @@ function workloadRow({
     status,
     kind,
     whyEmulated && 'emulated',
+    bridge && `${bridge.mac} on ${bridge.name}`,
     condition?.name === status ? undefined : condition?.name,
     restartsText(restarts),
     pending && 'change pending',

@@ -11,6 +11,7 @@ export interface MachineFlags extends ImageFlags {
   readonly machine?: string
   readonly diskImage?: string
   readonly dataDisk?: readonly string[]
+  readonly bridge?: string
   readonly firmware?: 'bios' | 'uefi'
   readonly cloudInit?: string
   readonly networkConfig?: string
@@ -35,6 +36,7 @@ export function addMachineFlags(command: Command): Command {
       'make a machine from this disk image; it takes --memory (default: 1GiB), --cpus, --cpu, --disk, --port and --allow as an image does',
     )
     .repeated('--data-disk <name:size>', 'a further disk of such a machine, or with name:delete one to take out; can be repeated')
+    .option('--bridge <name>', 'put it on the LAN of this bridge, which its nodes must have in --allow-bridge; none takes it off')
     .choice('--firmware <kind>', 'how it boots (default: bios)', ['bios', 'uefi'])
     .option('--cloud-init <file>', 'its user data for cloud-init, such as a #cloud-config')
     .option('--network-config <file>', 'its network configuration for cloud-init (default: DHCP)')
@@ -46,8 +48,8 @@ export async function readMachineFlags(flags: MachineFlags): Promise<FlaggedMach
   const machine =
     flags.machine ?? (path === undefined ? undefined : basename(path).replace(/(\.\w+)?(\.(gz|xz|zst|bz2|lz4|lzo|lzma|lz))?$/, ''))
   const hasSeed = (flags.cloudInit ?? flags.networkConfig) !== undefined
-  if (machine === undefined && (hasSeed || (disks ?? firmware) !== undefined))
-    throw usageError('--data-disk, --firmware, --cloud-init and --network-config are for --machine and --disk-image')
+  if (machine === undefined && (hasSeed || (disks ?? firmware ?? flags.bridge) !== undefined))
+    throw usageError('--data-disk, --bridge, --firmware, --cloud-init and --network-config are for --machine and --disk-image')
   if (machine === undefined) return undefined
   if (flags.image !== undefined) throw usageError('name either a program, or a machine with --machine, or an image with --image')
   if (flags.volume !== undefined || flags.restart !== undefined) throw usageError('--volume and --restart are for --image')
@@ -56,8 +58,9 @@ export async function readMachineFlags(flags: MachineFlags): Promise<FlaggedMach
     ? withoutUndefined({ userData: await readText(flags.cloudInit), networkConfig: await readText(flags.networkConfig) })
     : undefined
   const diskImage = path === undefined ? undefined : await (await import('@dwcp/core/machines')).openDiskImage(path)
+  const bridge = flags.bridge === 'none' ? '' : flags.bridge
   const lists = { ports: listOf(flags.port), allow: listOf(flags.allow), disks }
-  return { machine, ...withoutUndefined({ diskImage, memory, cpus, cpu, disk, firmware, cloudInit, ...lists }) }
+  return { machine, ...withoutUndefined({ diskImage, memory, cpus, cpu, disk, bridge, firmware, cloudInit, ...lists }) }
 }
 
 async function readText(path: string | undefined): Promise<string | undefined> {

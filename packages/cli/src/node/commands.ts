@@ -31,7 +31,10 @@ export interface NodeFlags
   extends SecurityFlags,
     ProtocolFlags,
     GatewayFlags,
-    Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets' | 'allowFetch'> {
+    Pick<
+      NodeOptions,
+      'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets' | 'allowBridge' | 'allowFetch'
+    > {
   readonly nodeId?: string
   readonly baselineSpace?: number
   readonly listen?: string
@@ -154,6 +157,11 @@ export function nodeFlags(command: Command): Command {
       parseShutdownTimeout,
     )
     .option('--machines <folder>', 'run and accept the virtual machines that are defined in this folder', parsePath)
+    .repeated(
+      '--allow-bridge <names>',
+      'the bridges of this host that machines may be on, such as br0; can be repeated (default: none)',
+      (text) => text.split(',').map((name) => name.trim()),
+    )
     .option(
       '--baseline-space <size>',
       'the disk space for the memory of workloads that have left, which makes their way back cheap',
@@ -196,7 +204,7 @@ export async function startForeground(
   attend?: ForegroundOptions['attend'],
 ): Promise<void> {
   const flags = await withGroupSettings(given)
-  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, relay, restrict: rights } = flags
+  const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowBridge, allowFetch, relay, restrict: rights } = flags
   const cluster = flags.group === undefined ? flags.cluster : undefined
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
     throw usageError('--federation needs --group and --identity, since clusters know each other by their authorities')
@@ -223,6 +231,7 @@ export async function startForeground(
       carriers,
       machines,
       libvirtSockets,
+      allowBridge,
       allowFetch,
       relay,
       rights,

@@ -51,10 +51,26 @@ function print(
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
     const rows = workloads.map(
-      ({ id: name, status, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest, restarts, whyEmulated }) => {
+      ({
+        id: name,
+        status,
+        state,
+        epoch,
+        owner,
+        phase,
+        reason,
+        durable,
+        kind,
+        shards,
+        condition: guest,
+        restarts,
+        whyEmulated,
+        bridge,
+      }) => {
         const what = [
           shards === undefined ? kind : `one of ${shards} shards`,
           whyEmulated && 'emulated',
+          bridge && `${bridge.mac} on ${bridge.name}`,
           guest?.name !== status && guest?.name,
           restartsText(restarts),
         ]

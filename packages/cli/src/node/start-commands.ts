@@ -138,6 +138,7 @@ export function addStartCommands(program: Command): void {
         output.line(
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
+      if (status.bridge) output.line(`  it is on the bridge ${status.bridge.name}, with the MAC address ${status.bridge.mac}`)
       if (status.pending) output.line(`  ${status.pending}`)
       const warning = status.isNew === false ? undefined : failoverWarning(durable?.takeOverMs)
       if (warning) printWarning(warning)

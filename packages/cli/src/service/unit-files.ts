@@ -52,6 +52,7 @@ TimeoutStopSec=${secondsOf('--drain-timeout', 60) + secondsOf('--shutdown-timeou
 OOMPolicy=continue
 TasksMax=infinity
 LimitNOFILE=65536
+# QEMU's bridge helper gains a capability, so --allow-bridge does not work under NoNewPrivileges or a setting that implies it.
 
 [Install]
 WantedBy=multi-user.target

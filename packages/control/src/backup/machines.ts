@@ -51,14 +51,15 @@ export async function restoreMachine(
   const { node } = parts
   const inPlace = isInPlace ? { isStopped: part.isOff === true } : undefined
   const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal, inPlace, part.name.slice(workloadPart('').length))
-  if (part.isOff) return notes
+  // A clone that would share an identity with its original is stored as stopped.
+  if (part.isOff || (await node.backups.machines.holders?.(id))?.some(({ isNewest, isStopped }) => isNewest && isStopped)) return notes
   const { machine, ...needs } = await node.backups.machines.startOf(id)
   const run = (): Promise<unknown> => node.run({ machine }, { ...needs, ...part.options, id, signal })
   const failure = await bootMachine(parts, id, run, signal)
   return failure === undefined ? notes : [...notes, failure]
 }
 
-/** Boots a restored machine by `run`, on the best other node if its own has no room. @returns why it is off, if it is */
+/** Boots a restored machine by `run`, on the best other node if its own has no room or lacks its bridge. @returns why it is off, if it is */
 export async function bootMachine(
   { node }: Parts,
   id: string,
@@ -67,7 +68,7 @@ export async function bootMachine(
 ): Promise<string | undefined> {
   try {
     await run().catch(async (error: unknown) => {
-      if (!isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+      if (!isDwcpError(error) || (error.code !== 'ERR_CORE_NO_ROOM' && error.details['reason'] !== 'no-bridge')) throw error
       await node.fleet.migrate(id, 'auto', { signal })
       await run()
     })

@@ -137,6 +137,7 @@ function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): 
     isDraining: isDraining || reputation === 0,
     isUntrusted: domain === 'untrusted',
     ...(reputation !== undefined && { reputation }),
+    ...(member?.bridges && { bridges: member.bridges }),
     ...(member?.disk && { disk: member.disk }),
     ...(member?.isHidden && { isHidden: true }),
   }

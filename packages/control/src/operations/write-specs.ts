@@ -376,7 +376,9 @@ function changesOf(
 /** An older member cannot read such a spec. As the leader it would leave the workload alone, and as its node it would not do what it says. */
 function requireSupport(parts: Parts, specs: readonly Spec[]): void {
   for (const spec of specs) {
+    if (spec.kind === 'tenant' && spec.bridges !== undefined) requireFeature(parts, 'bridges', `${spec.name}: "bridges"`)
     if (spec.kind !== 'workload') continue
+    if (spec.bridge !== undefined) requireFeature(parts, 'bridges', `${spec.name}: "bridge"`)
     if (spec.stopped !== undefined) requireFeature(parts, 'stopped-programs', `${spec.name}: "stopped"`)
     if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
     if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)

@@ -40,7 +40,7 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
     const isDurable = spec.durable ?? spec.program !== undefined
     const kind = spec.driver ?? (isMachine(spec) ? 'qemu' : 'wasm')
     const program = programIn(spec)
-    const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
+    const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels, bridge: spec.bridge }
     for (const name of namesOf(spec))
       declared.set(name, {
         revision,

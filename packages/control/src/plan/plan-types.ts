@@ -21,6 +21,7 @@ export interface ObservedNode {
   readonly capacity: NodeResources
   readonly labels: Readonly<Record<string, string>>
   readonly kinds: readonly string[]
+  readonly bridges?: readonly string[]
   readonly isDraining?: boolean
   /** Present while a disk of it takes no writes. */
   readonly disk?: 'failed' | 'full'

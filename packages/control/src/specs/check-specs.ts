@@ -176,6 +176,7 @@ const isImage = (value: unknown): boolean =>
   isRecord(value) ? typeof value['stream'] === 'function' : typeof value === 'string' && value !== ''
 /** The node checks the options of an image. YAML reads a port alone as a number. */
 const Option = textThat((text) => text.length <= 300, 'a short text')
+const Bridge = textThat((text) => /^\w[\w.-]{0,14}$/.test(text), 'the name of a bridge, such as br0')
 const Port = v.pipe(v.union([Option, integer(1, 65_535)], must("a port such as 5432 or '8080:80'")), v.transform(String))
 const Argument = textThat((text) => text.length <= 8192 && !text.includes('\0'), 'a text of up to 8192 characters (write it in quotes)')
 /** No message repeats the data. */
@@ -202,6 +203,7 @@ export const KINDS: Readonly<Record<SpecKind, v.GenericSchema<unknown, Spec>>> =
     diskImage: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file of a disk image'))),
     disks: listOf(Option, '"data:100GiB"'),
     firmware: v.optional(oneOf('bios', 'uefi')),
+    bridge: v.optional(Bridge),
     cloudInit: v.optional(CloudInit),
     ports: v.optional(v.pipe(v.array(Port, must('a list such as [5432]')), v.maxLength(256, 'is too long'))),
     allow: listOf(Option, '"example.com:443"'),
@@ -298,6 +300,7 @@ export const KINDS: Readonly<Record<SpecKind, v.GenericSchema<unknown, Spec>>> =
     allowFetch: listOf(v.string(must('a host')), 'api.example.com'),
     effects: listOf(v.string(must('the name of a function')), 'mail'),
     machines: listOf(Name, 'db'),
+    bridges: listOf(Bridge, 'br0'),
   }),
 }
 

@@ -8,7 +8,7 @@ type Keys = Partial<Readonly<Record<keyof WorkloadSpec, unknown>>>
 /** The keys that a machine takes only when it starts. */
 const MACHINE_KEYS = ['ports', 'memory', 'cpus', 'cpu', 'disk', 'volumes', 'restart', 'allow'] as const
 /** The keys of a machine that is made from a disk image. */
-const INLINE_KEYS = ['ports', 'allow', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'firmware', 'cloudInit'] as const
+const INLINE_KEYS = ['ports', 'allow', 'bridge', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'firmware', 'cloudInit'] as const
 const PREFIX = 'image:'
 
 /** The version of a machine that no spec has started. */

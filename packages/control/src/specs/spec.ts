@@ -22,6 +22,8 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly disks?: readonly string[] | undefined
   /** @defaultValue 'bios' */
   readonly firmware?: 'bios' | 'uefi' | undefined
+  /** The bridge that puts such a machine on a LAN. It and its replicas go only to nodes that offer that. @defaultValue none */
+  readonly bridge?: string | undefined
   /** The texts for its cloud-init, or in a file their paths. They are stored as secrets, and the stored spec has `secret:` and a time. */
   readonly cloudInit?: { readonly userData?: string | undefined; readonly networkConfig?: string | undefined } | undefined
   /** The published ports of an image or a disk image, such as `5432` or `0.0.0.0:80:80`. @defaultValue those that it exposes, on loopback */
@@ -137,6 +139,8 @@ export interface TenantSpec {
   readonly effects?: readonly string[] | undefined
   /** The definitions of virtual machines that are its own. @defaultValue none */
   readonly machines?: readonly string[] | undefined
+  /** The bridges that those may be on, if their node offers them too. @defaultValue none */
+  readonly bridges?: readonly string[] | undefined
 }
 
 /** Calls for backups on a schedule. */

@@ -18,6 +18,7 @@ const Binding = v.variant('kind', [
     allowFetch: Names,
     effects: Names,
     machines: Names,
+    bridges: Names,
   }),
 ])
 

@@ -109,6 +109,8 @@ const FEATURES = [
   'shared-uploads',
   // It carries out the jobs that other nodes pass on, tells of its own, and is the witness of moves to it.
   'jobs',
+  // It runs machines on the bridges that it offers, and reads the specs that name bridges.
+  'bridges',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -32,6 +32,8 @@ export interface Needs {
   readonly kind?: string
   /** As `domain` of `run`. */
   readonly domain?: 'trusted' | 'any'
+  /** The bridge that its machine is on. Each start takes this from the machine's definition. */
+  readonly bridge?: string
   /** Set if its start has named no number of replicas, which then follows the size of the group. */
   readonly hasDefaultReplicas?: boolean
   /** The memory that its start has asked for, if `demand` has the larger one of its guest. That may be another at its next boot. */
@@ -194,8 +196,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
       }
     | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
     /** These go only to nodes that announce kinds. `module` is in base64. */
-    | { readonly kind: 'upgrade'; readonly module: string; readonly isDeclared?: boolean }
-    | { readonly kind: 'upgrade'; readonly digest: string; readonly isDeclared?: boolean }
+    | ({ readonly kind: 'upgrade'; readonly isDeclared?: boolean } & ({ readonly module: string } | { readonly digest: string }))
     | { readonly kind: 'revive' | 'revert' }
     | { readonly kind: 'end'; readonly reason?: string }
     /** These go only to nodes that know disks. */
@@ -249,11 +250,11 @@ export const NeedsSchema: v.GenericSchema<Needs> = v.object({
   nodeLabels: LabelsSchema,
   kind: v.exactOptional(Name),
   domain: v.exactOptional(v.picklist(['trusted', 'any'])),
+  bridge: v.exactOptional(Name),
   hasDefaultReplicas: v.exactOptional(v.boolean()),
   askedBytes: v.exactOptional(Amount),
   uid: v.exactOptional(Name),
 })
-
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
 
 /** The bytes of a member's record never change, and placement and each listing ask for those of all members. */
@@ -345,6 +346,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       ),
       kind: v.exactOptional(Name),
       network: v.exactOptional(v.object({ run: Name, definition: v.string(), ports: v.array(Name) })),
+      bridge: v.exactOptional(v.object({ name: Name, mac: Name })),
       whyEmulated: v.exactOptional(Reason),
       pending: v.exactOptional(Reason),
       outlivesNode: v.exactOptional(v.boolean()),
@@ -399,7 +401,6 @@ export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({
   program: v.exactOptional(Name),
   options: v.exactOptional(v.object({ needs: NeedsSchema, durable: v.exactOptional(Durable) })),
 })
-
 export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
 
 /** Names an image that is sent beforehand. */

@@ -50,6 +50,8 @@ export interface FleetMember {
   readonly kinds?: readonly string[]
   /** What its drivers say of its host, by their kinds. Absent until they have said something, and for a node of 3.1.0 or earlier. */
   readonly traits?: Readonly<Record<string, HostTraits>>
+  /** The bridges that it offers to machines. Absent until it has said which, and if it runs no machines. A node of 3.4.0 has none. */
+  readonly bridges?: readonly string[]
   /** Its trust domain. Absent without a trust store, and until this node has had a session with it. */
   readonly domain?: TrustDomain
   /** A draining node accepts no workloads. */
@@ -96,6 +98,8 @@ export interface FleetWorkload {
   readonly restarts?: number
   /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
   readonly whyEmulated?: string
+  /** Present for a machine on a bridge: the name of that, and the machine's MAC address. */
+  readonly bridge?: NonNullable<HostedWorkload['bridge']>
   /** Present while a change waits, as for the next start of a machine, with what it is. */
   readonly pending?: string
   /** Present for the machine of a container image. */

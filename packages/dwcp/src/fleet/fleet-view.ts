@@ -5,6 +5,7 @@ import { type Clock, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/inte
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
+import { bridgesIn } from '../kinds/kind-names.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import type { DiskFault } from '../workloads/health-types.js'
@@ -87,7 +88,7 @@ export class FleetView implements Disposable {
       isSelf: true,
       gossips: true,
       ...profileOf(ownMetadata()),
-      ...traitsIn(ownRecords('traits').get('traits')),
+      ...traitsIn(ownRecords('traits').get('traits'), ownMetadata()),
       reputation: 1,
     })
     return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
@@ -375,7 +376,7 @@ export class FleetView implements Disposable {
       isSelf: false,
       gossips: true,
       ...profileOf(parseMetadata(metadata)),
-      ...traitsIn(this.#record(id, 'traits')),
+      ...traitsIn(this.#record(id, 'traits'), parseMetadata(metadata)),
       reputation: reputation.score(id),
     }
   }
@@ -383,7 +384,10 @@ export class FleetView implements Disposable {
 
 const listOf = (key: string): string => key.split('/', 1)[0] ?? ''
 
-const traitsIn = (record: FleetRecord | undefined): Pick<FleetMember, 'traits'> => (record && 'traits' in record ? record : {})
+function traitsIn(record: FleetRecord | undefined, metadata: NodeMetadata | undefined): Pick<FleetMember, 'bridges' | 'traits'> {
+  const traits = record && 'traits' in record ? record.traits : undefined
+  return withoutUndefined({ traits, bridges: supports(metadata, 'bridges') ? bridgesIn(traits) : [] })
+}
 
 function profileOf(
   metadata: NodeMetadata | undefined,

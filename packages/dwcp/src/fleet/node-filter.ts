@@ -10,6 +10,8 @@ export interface FilteredNode {
   readonly labels: Readonly<Record<string, string>>
   /** Absent for a node of a version that runs only programs. */
   readonly kinds?: readonly string[] | undefined
+  /** The bridges that it offers. While they are not known, it is left to the node to refuse a machine. */
+  readonly bridges?: readonly string[] | undefined
   readonly isDraining?: boolean | undefined
   readonly disk?: DiskFault | undefined
   readonly isUntrusted?: boolean | undefined
@@ -22,6 +24,8 @@ export interface NodeRequirements {
   /** @defaultValue 'any' */
   readonly domain?: 'trusted' | 'any' | undefined
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
+  /** The bridge that its machine is on. */
+  readonly bridge?: string | undefined
   /** Whether it must stay off machines that a cloud may take back at any moment. */
   readonly avoidsSpot?: boolean | undefined
 }
@@ -42,10 +46,16 @@ export const diskInWords = (fault: DiskFault): string => `its disk ${fault === '
 export const WAITS_FOR_DISK: string = `it answers nothing, since the disk of its node has completed no sync for ${HANG_MS / 1000} s`
 
 /** Says why a workload may not even stay on a node. Undefined if it may. */
-export function whyForbidden({ isUntrusted, labels }: FilteredNode, { domain, nodeLabels }: NodeRequirements): string | undefined {
+export function whyForbidden(node: FilteredNode, { bridge, domain, nodeLabels }: NodeRequirements): string | undefined {
+  const { isUntrusted, labels } = node
   if (isUntrusted && domain === 'trusted') return 'it is not in the trusted domain'
   const missing = nodeLabels && Object.entries(nodeLabels).find(([name, value]) => labels[name] !== value)
-  return missing && `it lacks the label ${missing.join('=')}`
+  return missing ? `it lacks the label ${missing.join('=')}` : whyNoBridge(node, bridge)
+}
+
+/** Says why a node cannot have a machine on that bridge, if it is known not to offer it. */
+export function whyNoBridge(node: Pick<FilteredNode, 'bridges'> | undefined, bridge: string | undefined): string | undefined {
+  return bridge === undefined || (node?.bridges?.includes(bridge) ?? true) ? undefined : `it was started without --allow-bridge ${bridge}`
 }
 
 /** Says why a node that announces these kinds cannot run a workload. Undefined if it can. */

@@ -119,8 +119,8 @@ export function withKind({ kind: _former, ...needs }: Needs, kind: string): Need
 }
 
 /** The needs as a start has named them, for the next one. */
-export function asAsked(given: Needs): Omit<Needs, 'askedBytes' | 'hasDefaultReplicas' | 'kind' | 'uid'> {
-  const { askedBytes, hasDefaultReplicas: _default, kind: _kind, uid: _uid, ...needs } = given
+export function asAsked(given: Needs): Omit<Needs, 'askedBytes' | 'bridge' | 'hasDefaultReplicas' | 'kind' | 'uid'> {
+  const { askedBytes, bridge: _bridge, hasDefaultReplicas: _default, kind: _kind, uid: _uid, ...needs } = given
   return { ...needs, demand: { ...needs.demand, memoryBytes: askedBytes ?? needs.demand.memoryBytes } }
 }
 

@@ -1,4 +1,6 @@
 // What a node knows of the built-in kinds by their names, also if it lacks their drivers.
+import { isRecord } from '@dwcp/base'
+import type { HostTraits } from '@dwcp/interface'
 
 /** The kind that every node runs, and the only one of nodes that announce no kinds. */
 export const PROGRAM_KIND = 'wasm'
@@ -11,6 +13,14 @@ export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>
 /** Whether they start a machine that was made from a disk image, or is to be. */
 export const isInline = ({ inline, machine }: Readonly<Record<string, unknown>>): boolean =>
   inline !== undefined || (typeof machine === 'string' && machine.startsWith('machine:'))
+
+/** The bridge that these fields of a spec ask for. A node of 3.4.0 would ignore it, and start the machine without. */
+export const bridgeAskedIn = ({ inline }: Readonly<Record<string, unknown>>): string | undefined =>
+  isRecord(inline) && typeof inline['bridge'] === 'string' ? inline['bridge'] || undefined : undefined
+
+/** The bridges that a node's driver of machines offers. */
+export const bridgesIn = (traits: Readonly<Record<string, HostTraits>> | undefined): readonly string[] | undefined =>
+  traits?.[MACHINE_KIND] && (traits[MACHINE_KIND]['bridges']?.split(' ') ?? [])
 
 /** The options that came after 3.1.0. That version would ignore them in a start, and cannot boot a machine that has them in its name. */
 const LATER_OPTIONS = ['restart', 'cpu', 'volumes']

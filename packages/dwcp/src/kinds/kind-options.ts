@@ -4,14 +4,14 @@ import { MACHINE_KIND, PROGRAM_KIND } from './kind-names.js'
 import type { KindOptions } from './kinds.js'
 import type { ImageSpec, Runnable } from './run-spec.js'
 
-export const OF_KINDS = 'wasm machines libvirtSockets drivers'
+export const OF_KINDS = 'wasm machines allowBridge libvirtSockets drivers'
 const OF_WASM = [
   'maxMemoryBytes limitsOf maxModuleBytes maxClients maxRequestBytes maxReplyBytes maxMailboxBytes sliceMs tickMs stopTimeoutMs',
   'upgradeTimeoutMs sleepAfterMs sleepNoteOf dirtyTracking parkedMemoryBytes parkedMemoryMs record',
   'firstPartOf firstRequestOf hasOlderPeers logger onLog workerFile',
 ] as const
 export const OF_START = 'seed durable shards env on demand nodeLabels domain signal'
-const OF_MACHINE = 'machine id useDisks expectedUid diskImage memory cpus cpu disk disks ports allow firmware cloudInit'
+const OF_MACHINE = 'machine id useDisks expectedUid diskImage memory cpus cpu disk disks ports allow bridge firmware cloudInit'
 const OF_IMAGE = 'image id useDisks health label replacesEnv ports allow command memory cpus cpu disk volumes replacesImage restart'
 
 export function refuseUnknownOfKinds({ wasm }: KindOptions): void {

@@ -13,6 +13,11 @@ export interface KindOptions {
    */
   readonly machines?: string
   /**
+   * The bridges of this host that machines may be on, such as `br0` (docs/reference/bridges.md). Whoever may deploy can put a guest on their
+   * networks. @defaultValue none
+   */
+  readonly allowBridge?: readonly string[]
+  /**
    * The one directory in which the node makes and opens sockets for the migrations of libvirt's domains. It must have the same path on
    * both hosts. @defaultValue the node carries no domains
    */

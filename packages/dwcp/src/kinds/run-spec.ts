@@ -36,6 +36,8 @@ export interface MachineOptions {
   readonly ports?: readonly string[]
   /** The hosts that it may call, such as `deb.debian.org:80`, within the `allowFetch` of its node. @defaultValue none */
   readonly allow?: readonly string[]
+  /** The bridge that puts it on a LAN, such as `br0`, among the `allowBridge` of its node. An empty text takes it off. @defaultValue none */
+  readonly bridge?: string
   /** @defaultValue 'bios' */
   readonly firmware?: 'bios' | 'uefi'
   /** The texts that cloud-init reads. Only the machine's own drive gets them. Other texts than it has make cloud-init run again. */

@@ -203,6 +203,7 @@ export class Mover {
     this.#parts.scheduler.requireImages(workload, target, this.#parts.disks.local.records().find(({ id }) => id === workload)?.fields)
     if (table.find(workload)?.network && view.isAlive(target) && !view.supports(target, 'machine-ports'))
       throw noRoom(workload, { [target]: 'it is too old to run machines with "ports"' })
+    this.#parts.scheduler.requireBridge(workload, target, room.needsOf(workload).bridge)
     await this.#parts.scheduler.requireAllowed(workload, target)
     network.links.use(target, 'state')
     await this.#parts.scheduler.requireDomain({ workload, needs: room.needsOf(workload) }, target)

@@ -357,6 +357,7 @@ function workloadsHere(
         image: workload?.image,
         restarts: workload?.restarts,
         network: workload?.network,
+        bridge: workload?.bridge,
         whyEmulated: workload?.whyEmulated,
         pending: workload?.pending?.slice(0, REASON_LENGTH_MAX),
       }),

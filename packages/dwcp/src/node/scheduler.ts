@@ -7,6 +7,7 @@ import type { FleetRequest, Needs } from '../fleet/fleet-messages.js'
 import type { PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import type { Launch } from '../fleet/launches.js'
+import { whyNoBridge } from '../fleet/node-filter.js'
 import { noRoom } from '../fleet/room.js'
 import { whyNoLink } from '../fleet/why-unreachable.js'
 import { featureOfDurable, featureOfOptions, isInline, isOfImage, kindInWords } from '../kinds/kind-names.js'
@@ -110,8 +111,9 @@ export class Scheduler {
   whyCannotRun(workload: WorkloadId, node: NodeId): string | undefined {
     const { durable, room, table, view } = this.#parts
     const { fields, stoppedBy } = table.find(workload) ?? {}
-    const { kind } = room.needsOf(workload)
-    return whyCannotRun(view.metadata(node), { fields, kind, program: durable.current?.program(workload), stoppedBy })
+    const { bridge, kind } = room.needsOf(workload)
+    const why = whyCannotRun(view.metadata(node), { fields, kind, program: durable.current?.program(workload), stoppedBy })
+    return why ?? (bridge && whyNoBridge(view.member(node), bridge))
   }
 
   #whyNotAllowed(workload: WorkloadId, node: NodeId): string | undefined {
@@ -150,6 +152,12 @@ export class Scheduler {
     if (!isOfImage(fields) || !view.isAlive(node)) return
     if (!view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
     if (this.#lacksOptions(node, fields)) throw noRoom(workload, { [node]: LACKS_OPTIONS })
+  }
+
+  /** @throws `ERR_CORE_NO_ROOM` if the node is known not to offer the bridge. */
+  requireBridge(workload: WorkloadId, node: NodeId, bridge: string | undefined): void {
+    const why = bridge && whyNoBridge(this.#parts.view.member(node), bridge)
+    if (why !== undefined) throw noRoom(workload, { [node]: why })
   }
 
   /** @throws `ERR_CORE_NO_ROOM` if the node is known to have a version that cannot run a durable workload of that kind. */

@@ -118,7 +118,7 @@ async function openParts(
   own(disposable(() => changes.close()))
   const rules = new Rulebook(closing)
   const { hooks, open: openProgramParts } = prepareProgramParts(options, { clock, logger, own })
-  const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf, ...hooks }, own)
+  const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf, ...hooks, rules }, own)
   const room: Room = new Room({
     self: id,
     capacity,

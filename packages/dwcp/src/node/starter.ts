@@ -9,6 +9,7 @@ import { type Launch, type Launches } from '../fleet/launches.js'
 import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind, withMemory } from '../fleet/room.js'
+import { bridgeAskedIn } from '../kinds/kind-names.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -55,7 +56,7 @@ export class Starter {
     const needs = {
       demand: checkResources(demand, isAuto && demand === undefined ? AUTO_DEMAND : NO_NEEDS.demand, 'demand'),
       nodeLabels: checkLabels(nodeLabels, 'nodeLabels'),
-      ...withoutUndefined({ domain }),
+      ...withoutUndefined({ domain, bridge: bridgeAskedIn(fields) }),
     }
     const given: Launch = {
       workload: id ?? `w-${randomUUID()}`,
@@ -125,15 +126,17 @@ export class Starter {
     return runOn(on)
   }
 
-  /** Raises the demand to the memory that the driver names. @throws why this node cannot run the workload */
+  /** Adds the memory and the bridge that the driver names to the needs. @throws why this node cannot run the workload */
   async #inspect(launch: Launch): Promise<Launch> {
-    const { fields, needs, workload } = launch
+    const { fields, workload } = launch
+    // The sender may have had another definition.
+    const { bridge: _asked, ...needs } = launch.needs
     const driver = this.#parts.kinds.require(needs.kind)
-    const { memoryBytes = 0, hasDisks = true } = (await driver.inspect?.({ ...fields, id: workload })) ?? {}
+    const { bridge, memoryBytes = 0, hasDisks = true } = (await driver.inspect?.({ ...fields, id: workload })) ?? {}
     return {
       ...launch,
       ...(driver.disks && { hasDisks }),
-      needs: withMemory(needs, memoryBytes),
+      needs: withMemory({ ...needs, ...withoutUndefined({ bridge }) }, memoryBytes),
     }
   }
 
@@ -223,6 +226,7 @@ export class Starter {
     const { calls, launches, network, view } = this.#parts
     const { workload, needs } = launch
     this.#parts.scheduler.requireImages(workload, node, launch.fields)
+    this.#parts.scheduler.requireBridge(workload, node, bridgeAskedIn(launch.fields))
     if (launch.durable !== undefined) this.#parts.scheduler.requireDurable(workload, needs.kind, node)
     await this.#parts.scheduler.ask(node, { kind: 'expect', workload, needs }, signal)
     const call = (request: RunRequest): Promise<unknown> =>
@@ -238,7 +242,8 @@ export class Starter {
       status: published.status,
       ...withoutUndefined({ reason: published.durable?.reason }),
     }
-    const details = withoutUndefined({ uid: published?.uid, address, kind: needs.kind, whyEmulated: published?.whyEmulated })
+    const { bridge, uid, whyEmulated } = published ?? {}
+    const details = withoutUndefined({ uid, address, kind: needs.kind, bridge, whyEmulated })
     return { id: workload, status: 'running', state: 'running', epoch, owner: node, ...details, ...lack }
   }
 

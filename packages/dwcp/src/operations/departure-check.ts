@@ -2,6 +2,7 @@ import { unlessLate } from '@dwcp/base'
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { NO_CHECKS } from '../durable/copy-types.js'
+import { whyNoBridge } from '../fleet/node-filter.js'
 import { differenceOf, wholeOf } from '../kinds/machines/off-copies.js'
 import { membersOf } from '../membership/group-members.js'
 import { isRevoked } from '../membership/revoked.js'
@@ -164,8 +165,9 @@ async function askForCopies(
     if (!nodes.has(node) || !members.includes(node)) return false
     // An older version cannot say what it has.
     if (!(held.get(node)?.has(workload) ?? !view.supports(node, 'recovery'))) return false
-    const { durable, kind } = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)[0] ?? {}
-    return durable === undefined || whyCannotRun(view.metadata(node), { ...durable, kind }) === undefined
+    const { bridge, durable, kind } = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)[0] ?? {}
+    if (durable === undefined) return true
+    return (whyCannotRun(view.metadata(node), { ...durable, kind }) ?? whyNoBridge(view.member(node), bridge?.name)) === undefined
   }
 }
 

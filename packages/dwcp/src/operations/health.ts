@@ -4,6 +4,7 @@ import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet-types.js'
+import { whyNoBridge } from '../fleet/node-filter.js'
 import { loneDisksProblems } from '../kinds/machines/off-copies.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { isRevoked } from '../membership/revoked.js'
@@ -69,6 +70,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...lost.map((one) => lossProblem(one, parts)),
     ...down.map((one) => downProblem(one, badReplicas.get(one))),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
+    ...running.filter((one) => inScope(one.node)).flatMap((one) => bridgeProblems(one, nodes, parts)),
     ...fleet.disks
       .problems()
       .filter((one) => inScope(one.node) && !(one.kind === 'workload' && lost.some(({ id }) => id === one.workload))),
@@ -208,6 +210,20 @@ function workloadProblems({ id, node, status, durable, migration, condition: gue
   const { condition, keepers, reason, wanted } = durable
   if (condition !== 'short of copies') return problem(reason)
   return problem(`it is short of copies: it has ${keepers.length} of ${wanted}${reason === undefined ? '' : ` (${reason})`}`)
+}
+
+/** A guest outlives its node's process and its tenant's spec, so it may be on a bridge that it would no longer get. */
+function bridgeProblems(
+  { bridge, id, node }: FleetWorkload,
+  nodes: readonly FleetMember[],
+  { context }: OperationParts,
+): readonly Problem[] {
+  if (bridge === undefined) return []
+  const host = nodes.find((one) => one.id === node)
+  const why =
+    context.rules.whyNoBridge(id, bridge.name) ?? (whyNoBridge(host, bridge.name) && `${node} lacks --allow-bridge ${bridge.name}`)
+  const message = `${id} on ${node} is still on the bridge ${bridge.name}, and could not start there again: ${why}`
+  return why === undefined ? [] : [{ kind: 'workload', node, workload: id, message }]
 }
 
 /** Whether the node's links have the default protection, which is TLS with its user's key. */

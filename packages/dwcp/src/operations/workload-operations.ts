@@ -35,6 +35,7 @@ const MachineOptions = v.object({
   disks: v.optional(v.array(Text)),
   ports: v.optional(v.array(Text)),
   allow: v.optional(v.array(Text)),
+  bridge: v.optional(v.string()),
   firmware: v.optional(v.picklist(['bios', 'uefi'])),
   cloudInit: v.optional(v.strictObject({ userData: v.optional(v.string(SEED)), networkConfig: v.optional(v.string(SEED)) }, SEED)),
 })
@@ -127,8 +128,11 @@ export const WORKLOAD_OPERATIONS: Operations = {
       ...MachineOptions.entries,
     }),
     result: StartedStatus,
-    async handle({ machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit, ...options }, context) {
-      const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit })
+    async handle(
+      { machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, bridge, firmware, cloudInit, ...options },
+      context,
+    ) {
+      const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, bridge, firmware, cloudInit })
       // They choose the ports of the host and the size of the machine.
       if (context.role !== undefined && context.tenant !== undefined && (digest !== undefined || Object.keys(changes).length > 0))
         throw new DwcpError('ERR_CORE_DENIED', 'a tenant can only start its declared machines, as they are declared')

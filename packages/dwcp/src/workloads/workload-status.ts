@@ -86,6 +86,8 @@ export interface WorkloadStatus {
   readonly restarts?: number
   /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
   readonly whyEmulated?: string
+  /** Present for a machine on a bridge: the name of that, and the machine's MAC address. */
+  readonly bridge?: NonNullable<HostedWorkload['bridge']>
   /** Present while a change waits, as for the next start of a machine, with what it is. */
   readonly pending?: string
   /** Present for a class that is here and has stored what would fail its next upgrade: a sentence for each such field. */

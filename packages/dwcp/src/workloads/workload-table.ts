@@ -364,9 +364,10 @@ export class WorkloadTable {
       return { id, state: 'ended', epoch, owner, ...ofDurable, reason: FINISHED, cause: 'finished' }
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    const { condition, image, pending, restarts, whyEmulated } = workload
+    const { bridge, condition, image, pending, restarts, whyEmulated } = workload
+    const ofGuest = { bridge, condition, image, pending, restarts, whyEmulated }
     const told = { warnings: this.#parts.warnings?.(id), standby: this.#parts.standby?.(id) }
-    const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition, image, pending, restarts, whyEmulated })
+    const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, ...ofGuest })
     return { id, state, epoch, owner, ...details, ...withoutUndefined(told), ...ofDurable }
   }
 

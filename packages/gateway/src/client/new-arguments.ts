@@ -5,7 +5,7 @@
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run': ['env', 'upload'],
   'run-durable': ['env', 'upload'],
-  'run-machine': ['durable', 'useDisks', 'digest', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'firmware', 'cloudInit'],
+  'run-machine': ['durable', 'useDisks', 'digest', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'bridge', 'firmware', 'cloudInit'],
   'migrate': ['prepare', 'key', 'uid', 'expectedNode'],
   'prefetch': ['uid', 'expectedNode'],
   'drain': ['node', 'prepare', 'key'],

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { disposable } from '@dwcp/base'
 import type { HostTraits, WorkloadId } from '@dwcp/interface'
+import { BridgeOffer } from './bridge-offer.js'
 import type { MachineDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
@@ -22,6 +23,7 @@ const BUSY_MS = 5_000
 export class MachineSite {
   readonly directory: string
   readonly network: MachineSwitch
+  bridges: BridgeOffer = new BridgeOffer()
   /** Gives all stored secrets of a machine. A driver that is used without a node has none. */
   secretsOf: ((id: WorkloadId) => Promise<Readonly<Record<string, { readonly value: string | null }>>>) | undefined
   /** Gives the traits of the other hosts that may get a machine. A driver that is used without a node cannot know them. */
@@ -123,6 +125,13 @@ export class MachineSite {
     const hasFallenBack = accelerator === 'tcg' && definition.accelerator === 'auto'
     const whyEmulated = host.whyNoKvm ?? 'it has booted on a host without KVM: stop it and start it here'
     return { definition: hasFallenBack ? { ...definition, whyEmulated } : definition, type, accelerator, isIncoming: source !== undefined }
+  }
+
+  /** As `plan`, for a machine that another node sends, or of which it gives this one a copy. */
+  async planSent(id: WorkloadId, name: unknown, source: Readonly<Record<string, string>>): Promise<Launch> {
+    const launch = await this.plan(name, source)
+    await this.bridges.require(id, launch.definition)
+    return launch
   }
 
   /** Decides how the machine of a name runs here, with what its disks and its former run have settled. */

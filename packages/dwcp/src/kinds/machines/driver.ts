@@ -3,6 +3,8 @@ import { join } from 'node:path'
 import { whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver } from '@dwcp/interface'
 import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/migration/qemu'
+import type { Rulebook } from '../../rulebook.js'
+import type { KindOptions } from '../kinds.js'
 
 /** What a node adds to the driver of machines. */
 export type MachineHooks = Pick<QemuDriverOptions, 'secretsOf'>
@@ -13,8 +15,12 @@ export type Relay = LibvirtRelay
 /** Loads the driver of virtual machines, which other nodes never do. @throws RangeError, `ERR_CORE_UNSUPPORTED` */
 export async function openMachineDriver(
   definitions: string,
-  { baselineStoreBytes, dataDirectory }: { readonly dataDirectory: string; readonly baselineStoreBytes?: number },
-  { allow, secretsOf }: MachineHooks & Pick<QemuDriverOptions, 'allow'>,
+  {
+    allowBridge,
+    baselineStoreBytes,
+    dataDirectory,
+  }: KindOptions & { readonly dataDirectory: string; readonly baselineStoreBytes?: number },
+  { allow, rules, secretsOf }: MachineHooks & Pick<QemuDriverOptions, 'allow'> & { readonly rules: Rulebook },
 ): Promise<HostingDriver> {
   requireLinux('virtual machines')
   if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
@@ -24,6 +30,12 @@ export async function openMachineDriver(
     definitions,
     directory: join(dataDirectory, 'machines'),
     allow,
+    allowBridge,
+    async whyNoBridge(id, bridge) {
+      // A failover may come before a node that has just started has read the specs. It must not wait for newer ones.
+      if (id.includes('/')) await rules.refresh('')
+      return rules.whyNoBridge(id, bridge)
+    },
     secretsOf,
     baselineSpaceBytes: baselineStoreBytes,
   })

@@ -5,6 +5,8 @@ import { DwcpError, isDwcpError, type NodeId, type Principal, type WorkloadId } 
 import * as v from 'valibot'
 import type { PublishedWorkload } from '../../fleet/fleet-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
+import { whyNoBridge } from '../../fleet/node-filter.js'
+import { noRoom } from '../../fleet/room.js'
 import type { Rulebook } from '../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.js'
 import { nameTaken } from '../../workloads/free-name.js'
@@ -39,8 +41,8 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
 }
 
 async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Options): Promise<StartedWorkload> {
-  const { allow, cloudInit, cpu, cpus, disk, diskImage, disks, firmware, memory, ports, ...plain } = spec
-  const given = withoutUndefined({ allow, cloudInit, cpu, cpus, disk, disks, firmware, memory, ports })
+  const { allow, bridge, cloudInit, cpu, cpus, disk, diskImage, disks, firmware, memory, ports, ...plain } = spec
+  const given = withoutUndefined({ allow, bridge, cloudInit, cpu, cpus, disk, disks, firmware, memory, ports })
   const { id = spec.machine, onBehalfOf: principal, signal } = options
   const declared = parts.rules.declaredOf(id)
   const isChange = Object.keys(given).length > 0
@@ -71,15 +73,18 @@ async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Opt
   }
   if (running.kind !== MACHINE_KIND) throw nameTaken(id, `it is a program on ${running.node}; end it there`)
   await parts.requireKept({ id, owner: running.node }, options)
+  // An owner of 3.4.0 would ignore the bridge.
+  const why = whyNoBridge(parts.view.member(running.node), bridge || undefined)
+  if (why !== undefined) throw noRoom(id, { [running.node]: why })
   return asFound(running, await change(inline))
 }
 
 /** The result of a start that has found its machine on. */
 function asFound(running: PublishedWorkload, changed: v.InferOutput<typeof Changed>): StartedWorkload {
-  const { epoch, id, node: owner, status = 'running', uid } = running
+  const { bridge, epoch, id, node: owner, status = 'running', uid } = running
   return {
     id,
-    ...withoutUndefined({ uid }),
+    ...withoutUndefined({ uid, bridge }),
     kind: MACHINE_KIND,
     status,
     state: 'running',

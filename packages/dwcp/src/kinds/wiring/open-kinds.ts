@@ -2,6 +2,7 @@ import { checkArray, checkObject, checkString } from '@dwcp/base'
 import type { HostingDriver, NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Own } from '../../owned.js'
+import type { Rulebook } from '../../rulebook.js'
 import { type KindOptions, Kinds } from '../kinds.js'
 import { type MachineHooks, openMachineDriver } from '../machines/driver.js'
 import { hostsAndPorts } from '../programs/calls/allowed-hosts.js'
@@ -11,10 +12,13 @@ const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
 
 export async function openKinds(
   options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string; readonly allowFetch?: readonly string[] },
-  { secretsOf, ...defaults }: WasmDriverOptions & MachineHooks,
+  { rules, secretsOf, ...defaults }: WasmDriverOptions & MachineHooks & { readonly rules: Rulebook },
   own: Own,
 ): Promise<Kinds> {
-  const { id, allowFetch = [], drivers = [], machines } = options
+  const { id, allowBridge = [], allowFetch = [], drivers = [], machines } = options
+  checkArray('allowBridge', allowBridge)
+  if (machines === undefined && allowBridge.length > 0)
+    throw new RangeError('allowBridge (--allow-bridge) is for a node that runs machines: give it a folder for them too (--machines)')
   if (machines !== undefined) checkString('machines', machines)
   if (options.wasm) checkObject('wasm', options.wasm)
   checkArray('drivers', drivers)
@@ -22,7 +26,7 @@ export async function openKinds(
   const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
   return new Kinds(id, [
     programs,
-    ...(machines === undefined ? [] : [await openMachineDriver(machines, options, { secretsOf, allow: hostsAndPorts(allowFetch) })]),
+    ...(machines === undefined ? [] : [await openMachineDriver(machines, options, { rules, secretsOf, allow: hostsAndPorts(allowFetch) })]),
     ...drivers,
   ])
 }

@@ -40,6 +40,7 @@ export const StartedStatus: v.GenericSchema<unknown, { readonly id: string }> = 
   isNew: Flag,
   ignored: v.optional(v.string()),
   pending: v.optional(v.string()),
+  bridge: v.optional(v.object({ name: Text, mac: Text })),
 })
 export const UpgradedStatus: v.GenericSchema<unknown, { readonly id: string; readonly isDryRun?: boolean | undefined }> = v.object({
   ...STATUS,

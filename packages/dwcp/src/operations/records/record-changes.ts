@@ -52,7 +52,7 @@ function withoutReasons(info: WorkloadInfo): WorkloadInfo {
     wanted: durable.wanted,
     ...withoutUndefined({ isAsleep: durable.isAsleep, stoppedBy: durable.stoppedBy, program: durable.program }),
   }
-  const details = { uid, kind, epoch, demand, from, migration, outlivesNode, restarts, durable: safety }
+  const details = { uid, kind, epoch, demand, from, migration, outlivesNode, restarts, durable: safety, bridge: info.bridge }
   return { id, node, status, isOff, ...withoutUndefined({ ...details, condition: condition && { name: condition.name } }) }
 }
 

@@ -27,6 +27,7 @@ export async function requireBootAfterRestore(site: MachineSite, id: WorkloadId,
     if (now.durable) asDurable(definition, now.durable)
     requireRoom?.(definition.memory)
     await site.network.requirePorts(id, definition)
+    await site.bridges.require(id, definition)
     // A second QEMU cannot try them: it would take the sockets, the files and the devices that they name from the first.
     if (!hasNoFile(definition.name) && !isDeepStrictEqual(definition.args, now.args))
       throw new Error(`the "args" in ${definition.file} have changed since its start, and only a start can try them`)

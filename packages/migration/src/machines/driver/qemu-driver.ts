@@ -7,6 +7,7 @@ import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
 import { MachineArchives } from '../backup/machine-archives.js'
 import { afterRestoresIn } from '../backup/restore-machine.js'
+import { BridgeOffer } from '../bridge-offer.js'
 import { definitionNameOf, ImageStart, type SecretsOf } from '../containers/image-start.js'
 import { closeDefaultCard } from '../default-card.js'
 import { readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
@@ -43,6 +44,10 @@ export interface QemuDriverOptions {
   readonly baselineSpaceBytes?: number | undefined
   /** The most that the `allow` of a machine without a file may name, in the same form, such as `*.example.com:443`. @defaultValue none */
   readonly allow?: readonly string[] | undefined
+  /** The bridges of this host that machines may be on. @defaultValue none */
+  readonly allowBridge?: readonly string[] | undefined
+  /** Says why a machine may not be on one of those. @defaultValue each machine may */
+  readonly whyNoBridge?: ((id: string, bridge: string) => Promise<string | undefined>) | undefined
 }
 
 /** What the node adds to a spec. A driver that is used without a node gets none. */
@@ -66,12 +71,14 @@ const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image|snapshot)$/
  * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process
  * that started it, and its disks stay when it ends.
  */
-export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
+export function createQemuDriver(options: QemuDriverOptions): HostingDriver {
+  const { allow = [], allowBridge, baselineSpaceBytes, definitions, directory, secretsOf, whyNoBridge } = options
   checkString('definitions', definitions)
   checkString('directory', directory)
   checkNumber('baselineSpaceBytes', baselineSpaceBytes ?? 0, { min: 0, max: Number.POSITIVE_INFINITY })
   checkArray('allow', allow)
   const site = new MoveSite(definitions, directory, baselineSpaceBytes, allow)
+  site.bridges = new BridgeOffer(allowBridge, whyNoBridge)
   site.secretsOf = secretsOf && ((id) => secretsOf(id, {}))
   const start = (spec: WorkloadSpec, isFromCopy = false): Promise<HostedWorkload> =>
     run(site, spec, isFromCopy ? undefined : secretsOf).catch((error: unknown) =>
@@ -92,12 +99,13 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
       parseVolumes(spec['volumes'])
       const inline = await InlineStart.of(site, spec)
       const { definition } = await site.plan(inline?.name ?? definitionNameOf(spec))
-      const { disks, memory } = definition
+      const { bridge, disks, memory } = definition
       // Only a start that names hosts is refused for them. A spec without an id is being declared, and may run on another node.
       if ((spec['allow'] !== undefined || inline?.namesCalls) && spec.id !== '') site.network.requireCalls(spec.id, definition)
-      return { memoryBytes: inline?.isKnown === false ? 0 : memory, hasDisks: disks.length > 0 }
+      if (spec.id !== '') await site.bridges.require(spec.id, definition)
+      return { memoryBytes: inline?.isKnown === false ? 0 : memory, hasDisks: disks.length > 0, bridge }
     },
-    describeHost: () => site.offer(),
+    describeHost: async () => ({ ...(await site.offer()), ...site.bridges.traits }),
     useHosts: (hostsOf) => void (site.hostsOf = hostsOf),
     run: (spec) => start(spec),
     target: () => new Arrival(site),
@@ -112,6 +120,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   const inline = image instanceof InlineStart ? image : undefined
   await image.prepare()
   const launch = planDurability(await site.planBoot(spec.id, image.name), spec)
+  await site.bridges.require(spec.id, launch.definition)
   const planned = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = await site.claimSoon(spec.id)
   using _ports = await site.network.reserve(planned)

@@ -26,6 +26,7 @@ export async function requireBoot(
     if (isNew('memory') && bytesOf(wanted.memory) > Math.max(freeBytes, bytesOf(now.memory)))
       throw new Error(`its node has room for ${Math.floor(freeBytes / 2 ** 20)} MiB of memory`)
     if (isNew('ports')) await site.network.requirePorts(id, wanted)
+    if (isNew('bridge')) await site.bridges.require(id, wanted)
     if (isNew('firmware') && wanted.firmware === 'uefi') {
       const folder = await mkdtemp(join(tmpdir(), 'dwcp-drive-'))
       await using _removal = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) }

@@ -119,6 +119,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     if (made === undefined) return undefined
     try {
       const { name } = made.definition
+      await this.#site.bridges.require(this.#id, made.definition)
       const both = JSON.stringify([made.definition, await this.#site.read(name)])
       if (both === this.#agreed) return undefined
       const requires = await requirementsOf(made.definition)
@@ -290,7 +291,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   async #prepare({ fileBytes, requires, since, token }: CatchUpHead): Promise<OpenCopy> {
     const id = this.#id
     const aside = this.#aside
-    const { definition } = await this.#site.plan(requires['definition'], requires)
+    const { definition } = await this.#site.planSent(id, requires['definition'], requires)
     const { durable: settings } = definition
     if (settings === undefined) throw protocolError('the machine is not durable')
     await requireSameDefinition(definition, requires)

@@ -175,6 +175,11 @@ export class Machine implements HostedWorkload {
     return { machine: this.#definition.name }
   }
 
+  get bridge(): HostedWorkload['bridge'] {
+    const { bridge: name, mac } = this.#definition
+    return name === undefined || mac === undefined ? undefined : { name, mac }
+  }
+
   get whyEmulated(): string | undefined {
     return this.#definition.whyEmulated
   }

@@ -108,6 +108,7 @@ export class OffTarget implements HostingTarget {
     const definition = asSent(planned.definition, requires)
     const launch = { ...planned, definition }
     await requireSameDefinition(definition, requires)
+    await this.#site.bridges.require(id, definition)
     const listed = v.safeParse(Files, requires['files'])
     if (!listed.success) throw invalid('its list of files is malformed')
     this.#claim = await this.#site.claimSoon(id)

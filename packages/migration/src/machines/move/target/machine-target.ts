@@ -224,7 +224,7 @@ export class MachineTarget implements HostingTarget {
     const { requires, version, workload: id } = manifest
     if (version !== FORMAT_VERSION)
       throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `this node knows machines of version ${FORMAT_VERSION}, not ${version}: upgrade it`)
-    const launch = await this.#site.plan(requires['definition'], requires)
+    const launch = await this.#site.planSent(id, requires['definition'], requires)
     const { definition } = launch
     await requireSameDefinition(definition, requires)
     this.#site.network.requireCalls(id, definition)

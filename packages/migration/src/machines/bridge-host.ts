@@ -1,0 +1,103 @@
+// What a host needs to put a guest on a bridge. QEMU's helper makes the tap device, so that the node needs no privilege of its own.
+import { accessSync, constants, existsSync, statSync } from 'node:fs'
+import { messageOf, readFileLimited } from '@dwcp/base'
+import * as v from 'valibot'
+import { Bridge } from './definition.js'
+import { qemuProgram, runTool } from './host.js'
+
+/** Something that keeps this user from putting a machine on a bridge. */
+export interface BridgeLack {
+  readonly problem: string
+  /** What root does about it on Debian. */
+  readonly remedy: string
+}
+
+/** Where Debian and Arch, Fedora and SUSE, and QEMU itself keep the helper. */
+const HELPERS = ['/usr/lib/qemu', '/usr/libexec', '/usr/lib', '/usr/local/libexec'].map((folder) => `${folder}/qemu-bridge-helper`)
+const RULES = '/etc/qemu/bridge.conf'
+const TUN = '/dev/net/tun'
+const QUIT = '{"execute":"qmp_capabilities"}{"execute":"quit"}'
+const IFF_UP = 1
+const SET_USER_ID = 0o4000
+
+/** Has a QEMU without a guest join a bridge for a moment. If that fails, this says all that the host lacks. It never rejects. */
+export async function inspectBridge(name: string): Promise<readonly BridgeLack[]> {
+  if (!v.is(Bridge, name))
+    return [{ problem: `${JSON.stringify(name)} is not the name of a bridge`, remedy: '"ip link show type bridge" lists them' }]
+  const own = await lackOfBridge(name)
+  const failure = own ?? (await tryToJoin(name))
+  if (failure === undefined) return []
+  const lacks = [own, await lackOfHelper(), await lackOfRule(name), lackOfTun()].filter((lack) => lack !== undefined)
+  return lacks.length > 0 ? lacks : [failure]
+}
+
+/** Looks only at the bridge itself, which is quick. */
+export async function lackOfBridge(name: string): Promise<BridgeLack | undefined> {
+  // Unlike /sys, this file follows the network namespace of the process.
+  const devices = (await textOf('/proc/self/net/dev')).split('\n').map((line) => line.split(':', 1)[0]?.trim())
+  const lasting = `give ${name} "bridge_ports" in /etc/network/interfaces (apt install bridge-utils), and run ifup ${name}`
+  if (!devices.includes(name)) return { problem: `this host has no bridge ${name}`, remedy: lasting }
+  const flags = await textOf(`/sys/class/net/${name}/flags`)
+  if (flags === '') return undefined
+  if (!existsSync(`/sys/class/net/${name}/bridge`))
+    return { problem: `${name} is not a bridge`, remedy: `make a bridge that has ${name} among its ports, and name that` }
+  return Number(flags) & IFF_UP ? undefined : { problem: `the bridge ${name} is down`, remedy: `ip link set ${name} up` }
+}
+
+function tryToJoin(name: string): Promise<BridgeLack | undefined> {
+  const bare = ['-machine', 'none', '-nodefaults', '-no-user-config', '-display', 'none', '-qmp', 'stdio']
+  return runTool(qemuProgram(), [...bare, '-netdev', `bridge,id=trial,br=${name}`], QUIT).then(
+    () => undefined,
+    (error: unknown) => ({
+      problem: `QEMU cannot join ${name}: ${messageOf(error).replaceAll('\n', '; ')}`,
+      remedy: `look for a "deny" in ${RULES}, and for a container without CAP_NET_ADMIN`,
+    }),
+  )
+}
+
+async function lackOfHelper(): Promise<BridgeLack | undefined> {
+  const helper = HELPERS.find((path) => existsSync(path))
+  if (helper === undefined) return { problem: 'QEMU’s bridge helper is missing', remedy: 'apt install qemu-system-common' }
+  if (process.getuid?.() === 0) return undefined
+  if (/^NoNewPrivs:\s*1/m.test(await textOf('/proc/self/status')))
+    return {
+      problem: `${helper} cannot gain its right, since this process may gain none`,
+      remedy: 'take NoNewPrivileges, and the settings that imply it, out of its unit',
+    }
+  const { mode, uid } = statSync(helper)
+  const capabilities = await runTool('/sbin/getcap', [helper]).catch(() => '')
+  const isPrivileged = (uid === 0 && (mode & SET_USER_ID) !== 0) || capabilities.includes('cap_net_admin')
+  if (isPrivileged && mayUse(helper, constants.X_OK)) return undefined
+  const group = (await runTool('id', ['-gn']).catch(() => 'GROUP')).trim()
+  return {
+    problem: `${helper} has no right to make a tap device for this user`,
+    // An upgrade of the package would undo a chmod.
+    remedy: `dpkg-statoverride --force-statoverride-add --update --add root ${group} 4750 ${helper}`,
+  }
+}
+
+async function lackOfRule(name: string): Promise<BridgeLack | undefined> {
+  if (existsSync(RULES) && !mayUse(RULES, constants.R_OK))
+    return { problem: `this user cannot read ${RULES}`, remedy: `chmod 644 ${RULES}` }
+  const rules = (await textOf(RULES)).split('\n').map((line) => line.trim().split(/\s+/))
+  if (rules.some(([word, what]) => word === 'include' || (word === 'allow' && (what === name || what === 'all')))) return undefined
+  return { problem: `${RULES} does not allow ${name}`, remedy: `mkdir -p /etc/qemu && echo 'allow ${name}' >> ${RULES}` }
+}
+
+function lackOfTun(): BridgeLack | undefined {
+  if (!existsSync(TUN)) return { problem: `${TUN} is missing`, remedy: `modprobe tun, or give a container --device ${TUN}` }
+  // The helper keeps only one capability, and opens the device as its caller.
+  return mayUse(TUN, constants.R_OK | constants.W_OK) ? undefined : { problem: `this user cannot open ${TUN}`, remedy: `chmod 666 ${TUN}` }
+}
+
+function mayUse(path: string, mode: number): boolean {
+  try {
+    accessSync(path, mode)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Empty if the file cannot be read. */
+const textOf = (path: string): Promise<string> => readFileLimited(path, { maxBytes: 4 << 20 }).then(String, () => '')

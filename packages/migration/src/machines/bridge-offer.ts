@@ -1,0 +1,46 @@
+import { checkArray } from '@dwcp/base'
+import { DwcpError, type HostTraits, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { inspectBridge, lackOfBridge } from './bridge-host.js'
+import { Bridge } from './definition.js'
+import { machineError } from './errors.js'
+
+/** Says why a machine may not be on a bridge, whichever node offers that. */
+type BridgeRule = (id: WorkloadId, bridge: string) => Promise<string | undefined>
+
+/** The bridges that a node offers. A definition may come from a caller or a peer, so each way of a machine onto the node asks this. */
+export class BridgeOffer {
+  readonly #names: readonly string[]
+  readonly #rule: BridgeRule | undefined
+  /** The bridges that QEMU has joined once. Each trial adds a port to the bridge for a moment, so it is not repeated. */
+  readonly #proven = new Set<string>()
+
+  /** @throws RangeError */
+  constructor(names: readonly string[] = [], rule?: BridgeRule) {
+    checkArray('allowBridge', names)
+    const wrong = names.findIndex((name) => !v.is(Bridge, name))
+    if (wrong >= 0) throw new RangeError(`allowBridge has ${JSON.stringify(names[wrong])}, which is not the name of a bridge such as br0`)
+    this.#names = [...new Set(names)]
+    this.#rule = rule
+  }
+
+  /** What the fleet is told. */
+  get traits(): HostTraits {
+    return this.#names.length === 0 ? {} : { bridges: this.#names.join(' ') }
+  }
+
+  /** @throws `ERR_MACHINE_DEFINITION` if no node would give the machine its bridge, and `ERR_MACHINE_HOST` if this one cannot */
+  async require(id: WorkloadId, { bridge }: { readonly bridge?: string | undefined }): Promise<void> {
+    if (bridge === undefined) return
+    const ruled = await this.#rule?.(id, bridge)
+    if (ruled !== undefined) throw machineError('ERR_MACHINE_DEFINITION', `${id} may not be on the bridge ${bridge}: ${ruled}`)
+    const refusal = (why: string): Error =>
+      new DwcpError('ERR_MACHINE_HOST', `${id} needs the bridge ${bridge}, and ${why}`, { details: { reason: 'no-bridge' } })
+    if (!this.#names.includes(bridge))
+      throw refusal(`this node does not offer it: start the node with --allow-bridge ${bridge}, or choose another one`)
+    if (this.#proven.has(bridge) && (await lackOfBridge(bridge)) === undefined) return
+    const lacks = await inspectBridge(bridge)
+    if (lacks.length > 0) throw refusal(`${lacks.map(({ problem }) => problem).join('; ')}. "dwcp doctor" on that host says what to do`)
+    this.#proven.add(bridge)
+  }
+}

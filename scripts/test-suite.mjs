@@ -64,7 +64,7 @@ const MACHINE_PARTS = {
   images: compareWithPodman,
   cloud(words) {
     installSystemPackages('cloud')
-    return runTests(['packages/cli/test/machines/cloud-image', ...words], {})
+    return runTests(['packages/cli/test/machines/cloud-image', 'packages/cli/test/machines/lan-clones', ...words], {})
   },
   debian: () => typeGuide('debian', debianFolders),
   postgresql: () => typeGuide('postgresql', postgresqlFolders),

@@ -59,6 +59,10 @@ export interface ArchiveRestoreOptions {
   }
   /** Makes it a clone, with an identity of its own for its guest. It gets these `ports`, or else some that none of the `others` has. */
   readonly clone?: { readonly ports?: readonly string[] | undefined; readonly others: readonly Pick<WorkloadDisks, 'fields'>[] } | undefined
+  /** Set if it gets another name than it had. It is then a clone also without `clone` if it is on a LAN, where its original may turn up. */
+  readonly isRenamed?: boolean | undefined
+  /** Is called if a clone must not start by itself, with the note of its archive. It gives the note that keeps it off. */
+  readonly leaveOff?: ((archived: string | undefined) => string) | undefined
   /** The archived workload as the fleet has it now. The restored one gets its ports and hosts, so that no right comes back. */
   readonly original?: Pick<WorkloadDisks, 'fields'> | undefined
   /** Whether it is only a drill, which reads back what it writes. @defaultValue false */

@@ -95,7 +95,9 @@ export function addSnapshotCommand(program: Command): void {
     .json()
     .action(remove)
   command('clone')
-    .description('Copies a machine, and starts the copy beside it, with ports and a cloud-init identity of its own.')
+    .description(
+      'Copies a machine, and starts the copy beside it, with ports and an identity of its own. One that would collide with its original stays off.',
+    )
     .argument('<machine>')
     .argument('<clone>', 'the name of the new machine')
     .option('--from <name>', 'copy this snapshot (default: the disks as they are now)')

@@ -1,4 +1,4 @@
-// A real cloud image under the commands of the guides. It boots four times, and its guests may call no host.
+// A real cloud image under the commands of the guides. It boots three times, and its guests may call no host.
 import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -46,8 +46,8 @@ test.runIf(hasQemu && canBuildCloudImage)('a cloud image works at the first try'
   const options = ['BatchMode=yes', 'StrictHostKeyChecking=no', 'UserKnownHostsFile=/dev/null', 'IdentitiesOnly=yes', 'ConnectTimeout=60']
   const ssh = (port: number, command: string): Promise<string> =>
     run('ssh', '-F', 'none', ...options.map((option) => `-o${option}`), '-i', key, '-p', `${port}`, 'debian@127.0.0.1', command)
-  const booted = (id: string, times = 1): Promise<void> =>
-    expect.poll(async () => (await dwcp('console', id, '--history')).match(/Cloud-init .* finished/g), BOOT).toHaveLength(times)
+  const booted = (id: string): Promise<void> =>
+    expect.poll(async () => (await dwcp('console', id, '--history')).match(/Cloud-init .* finished/g), BOOT).toHaveLength(1)
   const webPort = await reservePort()
   const dbPort = await reservePort()
   const twinPort = await reservePort()
@@ -82,14 +82,11 @@ test.runIf(hasQemu && canBuildCloudImage)('a cloud image works at the first try'
   expect(await identityOf(dbPort)).toEqual(db)
   await dwcp('end', 'db')
   const twin = await identityOf(twinPort)
-  expect(twin).toEqual({ name: 'twin', id: db.id, keys: expect.arrayContaining([expect.stringMatching(/^AAAA/)]) })
+  expect(twin).toEqual({
+    name: 'twin',
+    id: expect.stringMatching(/^[\da-f]{32}$/),
+    keys: expect.arrayContaining([expect.stringMatching(/^AAAA/)]),
+  })
   expect(twin.keys.filter((one) => db.keys.includes(one))).toEqual([])
-
-  // The reboot may end the session before the command has returned.
-  await ssh(twinPort, quote(GUIDE, /^sudo .*machine-id[^`]+/m)).catch((error: unknown) => expect(error).toMatchObject({ code: 255 }))
-  await booted('twin', 2)
-  const renewed = await identityOf(twinPort)
-  expect(renewed).toEqual({ ...twin, id: expect.stringMatching(/^[\da-f]{32}$/) })
-  expect(renewed.id).not.toBe(db.id)
-  await expect.poll(() => ssh(twinPort, 'findmnt /etc/machine-id || echo stored'), WAIT).toBe('stored\n')
+  expect(twin.id).not.toBe(db.id)
 })

@@ -9,7 +9,7 @@ import type { Kinds } from '../kinds.js'
 import { inspectArchive, rehearseArchives } from './archives.js'
 import type { FleetDisks } from './fleet-disks.js'
 import { copiesInWords } from './off-copies.js'
-import { noteText, parseNote } from './wanted-note.js'
+import { noteText, parseNote, stoppedNote } from './wanted-note.js'
 
 interface BackupParts {
   readonly self: NodeId
@@ -53,7 +53,15 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       const { turnOff, ...wanted } = inPlace ?? {}
       const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...wanted })
       const clone = original !== workload && disks.heardOf(original).all.length > 0 ? { others: disks.newest() } : undefined
-      const options = { replaces, signal, clone, original: disks.newest().find(({ id }) => id === original) }
+      const leaveOff = (archived: string | undefined): string => stoppedNote(MACHINE_KIND, archived)
+      const options = {
+        replaces,
+        signal,
+        clone,
+        isRenamed: original !== workload,
+        leaveOff,
+        original: disks.newest().find(({ id }) => id === original),
+      }
       const [uid] = [...newest.filter(({ node }) => node === self), ...newest, ...all].map(uidOfDisks)
       const notes = await store.restore(workload, archives, { ...options, ...(inPlace && { inPlace: { noteFor, turnOff, uid } }) })
       await disks.local.read(workload)

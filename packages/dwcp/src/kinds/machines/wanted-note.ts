@@ -59,6 +59,10 @@ export const noteText = (note: Note): string => JSON.stringify(note)
 export const startNote = (needs: Needs): string =>
   noteText({ needs, isStopped: false, run: randomBytes(9).toString('base64url'), isToStart: true })
 
+/** A note like this one, with which nothing but an order starts the machine. */
+export const stoppedNote = (kind: string, text: string | undefined): string =>
+  noteText({ needs: parseNote(kind, text).needs, isStopped: true })
+
 /** Reads what {@link noteText} has written. Disks without a note need nothing. */
 export function parseNote(kind: string, text: string | undefined): Note {
   const parsed = v.safeParse(NoteSchema, text)

@@ -1,65 +1,99 @@
-// What a clone does not share with its original: its ports, and what cloud-init knows it by.
-import { randomUUID } from 'node:crypto'
+// What a clone does not share with its original: its ports, its addresses on a LAN, and what cloud-init knows it by.
+import { hash } from 'node:crypto'
 import { createServer } from 'node:net'
+import { isDeepStrictEqual } from 'node:util'
 import type { ArchiveRestoreOptions } from '@dwcp/interface'
-import * as v from 'valibot'
-import { BUILT_IN_BYTES } from '../definition.js'
-import { ENTRY_BYTES, SECTOR_BYTES } from '../disks/fat-volume.js'
-import { serveImage } from '../disks/image-server.js'
+import { displayIn, macsIn, namesLan, sharedThrough, VNC_PORT, withOwnIdentifiers } from '../cloned-args.js'
+import { BUILT_IN_BYTES, type MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { imageNameWith, isImageName } from '../image-definition.js'
+import { WAITING_AT } from '../inline/seed.js'
 import { inlineName, isInlineName, readInlineName } from '../inline-definition.js'
+import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
-import { hostnameOf, PORT_FORMS, parsePort } from '../network/addresses.js'
+import { PORT_FORMS, parsePort } from '../network/addresses.js'
 import { withOwnPorts } from '../own-ports.js'
+import { renewSeed } from './clone-seed.js'
 
 /** How many ports above its original's a clone tries. */
 const MAX_TRIES = 1000
-const MetaData = v.pipe(v.string(), v.parseJson(), v.looseObject({ 'instance-id': v.string() }))
 
-/** The name of a definition that differs from this one only in its ports. @throws `ERR_MACHINE_DEFINITION`, `ERR_MACHINE_HOST` */
+export const isOnLan = ({ args, bridge }: MachineDefinition): boolean => bridge !== undefined || namesLan(args)
+
+/** The name of a definition that differs from this one only in what two machines cannot share. @throws `ERR_MACHINE_DEFINITION`, `ERR_MACHINE_HOST` */
 export async function nameOfClone(
   site: MachineSite,
   name: string,
   { others, ports: given }: NonNullable<ArchiveRestoreOptions['clone']>,
+  uid: string,
 ): Promise<string> {
-  const { allow = [], file, ports: former } = await site.read(name)
+  const { allow = [], args, file, ports: former } = await site.read(name)
   const wrong = given?.find((port) => parsePort(port) === undefined)
   if (wrong !== undefined) throw machineError('ERR_MACHINE_DEFINITION', `${JSON.stringify(wrong)} is not ${PORT_FORMS}`)
   if (former === undefined && given?.length)
-    throw machineError('ERR_MACHINE_DEFINITION', `${file} has no "ports", so its clone can have none either`)
+    throw machineError(
+      'ERR_MACHINE_DEFINITION',
+      `${isInlineName(name) ? 'a machine on a bridge' : file} has no "ports", so its clone can have none either`,
+    )
   // A machine that is off does not listen on its ports.
   const reserved: string[] = []
-  for (const other of new Set(others.map(({ fields }) => fields['machine'])))
-    reserved.push(...((await site.read(other).catch(() => undefined))?.ports ?? []))
+  for (const other of new Set(others.map(({ fields }) => fields['machine']))) {
+    const theirs = await site.read(other).catch(() => undefined)
+    reserved.push(...(theirs?.ports ?? []), ...screenOf(theirs?.args ?? []))
+  }
   const ports = given?.length ? given : await freePortsFor(former ?? [], reserved)
-  if (String(ports) === String(former ?? [])) return name
+  const [screen] = await freePortsFor(screenOf(args), [...reserved, ...ports])
+  const display = screen === undefined ? undefined : Number.parseInt(screen, 10) - VNC_PORT
+  const digits = hash('sha256', uid).slice(0, 16)
+  const salt = isDeepStrictEqual(withOwnIdentifiers(args, digits), args) ? undefined : digits
+  if (String(ports) === String(former ?? []) && (display ?? salt) === undefined) return name
   if (isInlineName(name)) return inlineName({ ...readInlineName(name), ports })
-  return isImageName(name) ? imageNameWith(name, { allow, ports }) : withOwnPorts(name, ports)
+  return isImageName(name) ? imageNameWith(name, { allow, ports }) : withOwnPorts(name, { ports, display, salt })
 }
 
-/** Gives the seed of a clone a new `instance-id`, so that cloud-init makes new keys for it, and the name of the clone as its host name. */
-export async function renewSeed(path: string, id: string, signal: AbortSignal): Promise<void> {
-  await using image = await serveImage(path, 'write', { threads: 0, signal })
-  const seed = Buffer.alloc(BUILT_IN_BYTES['cloud-init'])
-  await image.client.read([{ offsetBytes: 0, lengthBytes: seed.length }], seed)
-  // The layout of FAT12: reserved sectors, the tables, the root directory, and the clusters from number 2 on.
-  const root = (seed.readUInt16LE(14) + seed.readUInt8(16) * seed.readUInt16LE(22)) * SECTOR_BYTES
-  const clusters = root + seed.readUInt16LE(17) * ENTRY_BYTES
-  for (let entry = root; entry < Math.min(clusters, seed.length); entry += ENTRY_BYTES) {
-    if (!seed.toString('latin1', entry, entry + 8).startsWith('META-D')) continue
-    const start = clusters + (seed.readUInt16LE(entry + 26) - 2) * seed.readUInt8(13) * SECTOR_BYTES
-    const former = v.safeParse(MetaData, seed.toString('utf8', start, start + seed.readUInt32LE(entry + 28)))
-    if (!former.success) break
-    const text = JSON.stringify({ ...former.output, 'instance-id': randomUUID(), 'local-hostname': hostnameOf(id) })
-    if (Buffer.byteLength(text) > SECTOR_BYTES) break
-    seed.fill(' ', start, start + SECTOR_BYTES).write(text, start)
-    seed.writeUInt32LE(SECTOR_BYTES, entry + 28)
-    for (const offsetBytes of [entry - (entry % SECTOR_BYTES), start])
-      await image.client.write([{ offsetBytes, lengthBytes: SECTOR_BYTES, bytes: seed.subarray(offsetBytes, offsetBytes + SECTOR_BYTES) }])
-    return await image.client.flush()
-  }
-  throw machineError('ERR_MACHINE_DISKS', `${id} cannot get an identity of its own, since the guest has changed the seed of cloud-init`)
+/** Tells its user where a clone is found. */
+export function describeClone(id: string, { args, bridge, mac, ports }: MachineDefinition): readonly string[] {
+  const display = displayIn(args)
+  return [
+    ...(ports?.length ? [`the ports of ${id} are ${ports.join(', ')}`] : []),
+    ...(display === undefined ? [] : [`the VNC display of ${id} is 127.0.0.1:${display}`]),
+    ...[...(bridge && mac ? [mac] : []), ...macsIn(args)].map((address) => `${id} has the MAC address ${address}`),
+  ]
+}
+
+/**
+ * Gives the disks of a clone an identity of their own.
+ *
+ * @returns why it must not start by itself, if it would still share one with its original
+ * @throws `ERR_MACHINE_DISKS`
+ */
+export async function renewIdentity(
+  id: string,
+  files: MachineFiles,
+  { clone, original }: Readonly<Record<'clone' | 'original', MachineDefinition>>,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const [formerMacs = [], ownMacs = []] = [original, clone].map(({ args, mac = '' }) => [mac, ...macsIn(args)])
+  const shared = [...sharedThrough(clone.args)]
+  const present = files.presentDisks()
+  const path = files.disk(0, { role: 'cloud-init' })
+  if (present.includes(path)) {
+    const macs = new Map(formerMacs.flatMap((mac, index) => (ownMacs[index] ? [[mac.toLowerCase(), ownMacs[index]] as const] : [])))
+    const volumeBytes = isInlineName(clone.name) ? WAITING_AT : BUILT_IN_BYTES['cloud-init']
+    const network = { isBridged: clone.bridge !== undefined, isOnLan: isOnLan(clone), macs }
+    shared.push(...(await renewSeed(id, { ...network, path, volumeBytes, disks: present.filter((disk) => disk !== path), signal })))
+  } else if (isOnLan(clone)) shared.push('it has no drive for cloud-init, without which its guest keeps the host name and the machine id')
+  if (shared.length === 0) return undefined
+  const remedy = isInlineName(clone.name)
+    ? 'Add --network-config or --cloud-init to give it other data, or --bridge none to change the guest first'
+    : 'Stop the original first, or change the guest or its definition'
+  return `${id} stays off, since it would collide with its original: ${shared.join('; ')}. "dwcp start --machine ${id}" starts it. ${remedy}`
+}
+
+/** The display in these arguments, as an entry of "ports". */
+function screenOf(args: readonly string[]): readonly string[] {
+  const display = displayIn(args)
+  return display === undefined ? [] : [`${VNC_PORT + display}`]
 }
 
 /** Each is the next free one on loopback, since no firewall expects the original's data on another port. */

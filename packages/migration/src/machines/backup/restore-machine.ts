@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { disposable, messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
-import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
+import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, uidOfDisks, type WorkloadId } from '@dwcp/interface'
 import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import { durableSettings } from '../../replication/settings.js'
@@ -19,11 +19,12 @@ import { imageNameWith } from '../image-definition.js'
 import { inlineName, isInlineName, readInlineName } from '../inline-definition.js'
 import type { MachineFiles } from '../machine-files.js'
 import { hasNoFile, type MachineSite } from '../machine-site.js'
+import { macOf } from '../network/bridge-card.js'
 import { withMac, withSizes } from '../recorded-settings.js'
 import { copyPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader } from './archive-format.js'
 import { requireBootAfterRestore } from './boot-check.js'
-import { nameOfClone, renewSeed } from './clone-identity.js'
+import { describeClone, isOnLan, nameOfClone, renewIdentity } from './clone-identity.js'
 import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { within } from './named-files.js'
 import { writeDisks } from './write-disks.js'
@@ -50,7 +51,7 @@ export async function restoreMachine(
   archives: ArchiveChain,
   options: ArchiveRestoreOptions,
 ): Promise<string[]> {
-  const { clone, inPlace, replaces } = options
+  const { inPlace, replaces } = options
   const own = site.filesOf(id)
   const files = inPlace ? stageOf(own) : own
   const turnOff = inPlace?.takeOver ?? inPlace?.turnOff
@@ -67,9 +68,13 @@ export async function restoreMachine(
   const notes = [...aside].map(
     ([path, copy]) => `${path} ${existsSync(path) ? 'differs and stays as it is' : 'is missing'}, so that of the backup is in ${copy}`,
   )
+  const isRenamedOnLan = options.isRenamed === true && isOnLan(await site.read(archive.head.machine))
+  const clone = options.clone ?? (isRenamedOnLan ? { others: [] } : undefined)
+  const generation = nextGeneration(undefined, replaces, inPlace?.uid)
+  const define = (): Promise<MachineDefinition> => definitionFor(archive.head, site, own, { ...options, clone }, uidOfDisks(generation))
   // A trial needs no definition that suits this host.
-  let definition = options.isTrial ? undefined : await definitionFor(archive.head, site, own, options)
-  if (clone && definition?.ports?.length) notes.push(`the ports of ${id} are ${definition.ports.join(', ')}`)
+  let definition = options.isTrial ? undefined : await define()
+  if (clone && definition) notes.push(...describeClone(id, definition))
   const requireBoot = async (): Promise<void> => {
     if (turnOff && definition)
       await requireBootAfterRestore(site, id, { definition, disks: archive.head.disks, requireRoom: inPlace?.requireRoom })
@@ -107,8 +112,9 @@ export async function restoreMachine(
       head = await writeDisks(later, partOf, room, options)
     }
     for (const disk of head.disks) await rename(partOf(disk), join(files.directory, disk.name))
-    if (clone && definition?.disks.some(({ role }) => role === 'cloud-init'))
-      await renewSeed(join(files.directory, 'cloud-init.qcow2'), id, options.signal)
+    const original = clone && withMac(await site.read(head.machine), head.mac)
+    const whyOff = original && definition && (await renewIdentity(id, files, { original, clone: definition }, options.signal))
+    if (whyOff) notes.push(whyOff)
     let present: Present | undefined
     if (turnOff) {
       await requireBoot()
@@ -116,10 +122,15 @@ export async function restoreMachine(
       taken = await site.claimSoon(id)
       if (inPlace?.takeOver) present = await presentOf(own, id)
       // A port may have been taken away while the disks were written.
-      definition &&= await definitionFor(archive.head, site, own, options)
+      definition &&= await define()
     }
-    const note = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
-    const lineage = { id, ...nextGeneration(present?.lineage, replaces, inPlace?.uid), ...withoutUndefined({ note }) }
+    const wanted = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
+    const note = whyOff && options.leaveOff ? options.leaveOff(wanted) : wanted
+    const lineage = {
+      id,
+      ...(present ? nextGeneration(present.lineage, replaces, inPlace?.uid) : generation),
+      ...withoutUndefined({ note }),
+    }
     if (definition !== undefined) await adopt(files, present ? { ...definition, durable: present.durable } : definition, head, lineage)
   } catch (error) {
     for (const path of files.presentDisks()) await rm(path)
@@ -157,6 +168,7 @@ async function definitionFor(
   site: MachineSite,
   own: MachineFiles,
   { clone, inPlace, original }: ArchiveRestoreOptions,
+  uid: string,
 ): Promise<MachineDefinition> {
   const lineage = inPlace && (await own.readMark()) === undefined ? await readLineage(own) : undefined
   const now = lineage?.next ?? lineage?.machine ?? original?.fields['machine']
@@ -167,10 +179,9 @@ async function definitionFor(
       ? inlineName({ ...readInlineName(machine), allow, bridge, ports })
       : imageNameWith(machine, { allow, ports })
   }
-  const planned = await site.plan(clone ? await nameOfClone(site, name, clone) : name)
+  const planned = await site.plan(clone ? await nameOfClone(site, name, clone, uid) : name)
   const present = lineage && (await own.readRecord().catch(() => undefined))?.definition.mac
-  // A clone gets its own address at its first boot.
-  const definition = withMac(planned.definition, present ?? (clone ? undefined : mac))
+  const definition = withMac(planned.definition, present ?? (clone ? macOf(uid) : mac))
   return { ...(isFlat ? asFlat(definition) : definition), ...(durable && { durable: durableSettings(durable) }) }
 }
 

@@ -11,13 +11,18 @@ import { runTool } from '../host.js'
 import { addressText, DOMAIN, GUEST_MAC, NAME_SERVER } from '../network/addresses.js'
 import { fatVolume } from './fat-volume.js'
 import { removeFormerKeys } from './former-keys.js'
+import { takeMachineId } from './machine-id.js'
 
 interface Seed {
   readonly hostname: string
   readonly userData: string | Uint8Array
   readonly networkConfig: string | Uint8Array | undefined
   /** Tells later whether the drive has the same data. */
-  readonly digest?: string
+  readonly digest?: string | undefined
+  /** Present if the guest is a copy of another, and is to take this machine id. */
+  readonly machineId?: string | undefined
+  /** Whether it must do so before it asks for an address. */
+  readonly isOnLan?: boolean
 }
 
 /**
@@ -98,13 +103,17 @@ async function prepareSeed(folder: string, { cloudInit = {}, file, name, ports }
 }
 
 /** The file system that cloud-init's source NoCloud looks for, with a new identity. */
-export function makeSeed({ digest, hostname, networkConfig, userData }: Seed, sizeBytes: number): Buffer {
+export function makeSeed({ digest, hostname, isOnLan, machineId, networkConfig, userData }: Seed, sizeBytes: number): Buffer {
+  // In the mode "local", cloud-init runs its hooks before the network is up. It could then fetch no data that is included.
+  const isEarly = machineId !== undefined && isOnLan && !/^#include|x-include/im.test(Buffer.from(userData).toString('latin1'))
+  const own = { 'dwcp-data': digest, 'dwcp-machine-id': machineId, dsmode: isEarly ? 'local' : undefined }
+  // A seed without user data says nothing about keys, and must not lock the guest's users out.
+  const hooks = (machineId === undefined ? '' : takeMachineId(machineId)) + (userData.length > 0 ? removeFormerKeys() : '')
   const files = {
-    'meta-data': Buffer.from(JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, 'dwcp-data': digest })),
+    'meta-data': Buffer.from(JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, ...own })),
     'user-data': Buffer.from(userData),
     ...(networkConfig !== undefined && { 'network-config': Buffer.from(networkConfig) }),
-    // A seed without user data says nothing about keys, and must not lock the guest's users out.
-    ...(userData.length > 0 && { 'vendor-data': Buffer.from(removeFormerKeys()) }),
+    ...(hooks !== '' && { 'vendor-data': Buffer.from(hooks) }),
   }
   return fatVolume('CIDATA', files, sizeBytes)
 }

@@ -1,8 +1,8 @@
-// Writes a FAT12 file system with long names, as Microsoft's "FAT32 File System Specification" describes it. RHEL's QEMU lacks the driver
+// Writes and reads a FAT12 file system with long names, as Microsoft's "FAT32 File System Specification" describes it. RHEL's QEMU lacks the driver
 // vvfat, which would do that.
 
-export const SECTOR_BYTES = 512
-export const ENTRY_BYTES = 32
+const SECTOR_BYTES = 512
+const ENTRY_BYTES = 32
 /** The tables and the root directory are those of a floppy of 1,440 KiB, and a cluster is one sector. */
 const TABLE_SECTORS = 9
 const ROOT_ENTRIES = 224
@@ -40,12 +40,24 @@ export function fatVolume(label: string, files: Readonly<Record<string, Uint8Arr
   return volume
 }
 
-/** Reads a file of a volume that {@link fatVolume} has made. */
+/** Reads a file in the root directory of a volume. Its layout may be that of an earlier version, and a guest may have written anything. */
 export function fileOfVolume(volume: Buffer, name: string): Buffer | undefined {
-  for (let entry = ROOT_AT; entry < CLUSTERS_AT; entry += ENTRY_BYTES) {
-    if (volume.toString('latin1', entry, entry + 8) !== shortNameOf(name)) continue
-    const start = CLUSTERS_AT + (volume.readUInt16LE(entry + 26) - FIRST_CLUSTER) * SECTOR_BYTES
-    return volume.subarray(start, start + volume.readUInt32LE(entry + 28))
+  const tableAt = volume.readUInt16LE(14) * SECTOR_BYTES
+  const rootAt = tableAt + volume.readUInt8(16) * volume.readUInt16LE(22) * SECTOR_BYTES
+  const clustersAt = rootAt + volume.readUInt16LE(17) * ENTRY_BYTES
+  const clusterBytes = volume.readUInt8(13) * SECTOR_BYTES
+  if (clusterBytes === 0 || Math.max(clustersAt, tableAt + 2 * END_OF_CHAIN) > volume.length) return undefined
+  for (let entry = rootAt; entry < clustersAt; entry += ENTRY_BYTES) {
+    const sizeBytes = volume.readUInt32LE(entry + 28)
+    if (!shortNameOf(name).startsWith(volume.toString('latin1', entry, entry + 6)) || sizeBytes > volume.length) continue
+    const clusters: Buffer[] = []
+    let cluster = volume.readUInt16LE(entry + 26) & END_OF_CHAIN
+    while (clusters.length * clusterBytes < sizeBytes) {
+      const start = clustersAt + (cluster - FIRST_CLUSTER) * clusterBytes
+      clusters.push(volume.subarray(start, start + clusterBytes))
+      cluster = (volume.readUInt16LE(tableAt + Math.floor(cluster * 1.5)) >> (4 * (cluster % 2))) & END_OF_CHAIN
+    }
+    return Buffer.concat(clusters, sizeBytes)
   }
   return undefined
 }

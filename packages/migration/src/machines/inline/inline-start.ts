@@ -6,6 +6,7 @@ import { scratchOf } from '../containers/receive-image.js'
 import { bytesOf, type MachineDefinition } from '../definition.js'
 import type { Image } from '../disks/image-files.js'
 import { type Lineage, readLineage } from '../disks/lineage.js'
+import { holdsMetaData } from '../disks/machine-id.js'
 import { machineError, sizeText } from '../errors.js'
 import { type InlineOptions, inlineName, isInlineName, ROOT, readInlineName } from '../inline-definition.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
@@ -130,7 +131,11 @@ export class InlineStart implements AsyncDisposable {
 
   /** Gives a guest that has not started yet its data for cloud-init. */
   async configure(qemu: QemuProcess): Promise<void> {
-    const machine = { id: this.#spec.id, bridge: this.#options.bridge }
+    const { bridge } = this.#options
+    const root = this.#files.disk(0, { name: ROOT })
+    // An image that was exported from a machine has the machine id of that, and so would take its DHCP lease.
+    const isCopy = this.#image !== undefined && bridge !== undefined && (await holdsMetaData([root], 'dwcp-data'))
+    const machine = { id: this.#spec.id, bridge, isCopy }
     if (this.#seed !== undefined) await writeSeed(this.#files, qemu, machine, this.#seed, this.#change.cloudInit === undefined)
   }
 

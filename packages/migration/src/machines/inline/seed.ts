@@ -9,6 +9,7 @@ import { readDisk, writeDisk } from '../containers/disk-access.js'
 import { BUILT_IN_BYTES, type MachineDefinition } from '../definition.js'
 import { DEFAULT_NETWORK_CONFIG, makeSeed } from '../disks/built-in-drives.js'
 import { fileOfVolume } from '../disks/fat-volume.js'
+import { drawMachineId, machineIdIn } from '../disks/machine-id.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -27,7 +28,7 @@ const SECRETS = { userData: 'CLOUD_INIT_USER_DATA', networkConfig: 'CLOUD_INIT_N
  * machine, and the guest does not find it. The checksum of gzip tells a write that was cut.
  */
 const WAITING_BYTES = 512 << 10
-const WAITING_AT = BUILT_IN_BYTES['cloud-init'] - WAITING_BYTES
+export const WAITING_AT: number = BUILT_IN_BYTES['cloud-init'] - WAITING_BYTES
 const Waiting = v.pipe(v.string(), v.parseJson(), v.object({ userData: v.string(), networkConfig: v.optional(v.string()) }))
 
 export const hasSeed = (files: MachineFiles): boolean => existsSync(files.disk(0, { role: 'cloud-init' }))
@@ -69,13 +70,16 @@ export async function readDefaultSeed(files: MachineFiles): Promise<SeedData | u
 export async function writeSeed(
   files: MachineFiles,
   qemu: QemuProcess,
-  { bridge, id }: { readonly id: string; readonly bridge: MachineDefinition['bridge'] },
+  { bridge, id, isCopy }: { readonly id: string; readonly bridge: MachineDefinition['bridge']; readonly isCopy?: boolean },
   data: SeedData,
   keepsWaiting = false,
 ): Promise<void> {
   // Without a configuration, cloud-init asks the LAN by DHCP.
   const { networkConfig = bridge === undefined ? DEFAULT_NETWORK_CONFIG : undefined, userData } = data
-  const volume = makeSeed({ userData, networkConfig, hostname: hostnameOf(id), digest: digestOf(data) }, WAITING_AT)
+  // A clone may get other data before its first boot.
+  const machineId = isCopy ? drawMachineId() : machineIdIn(fileOfVolume(await readDisk(files, 0, WAITING_AT, 'cloud-init'), 'meta-data'))
+  const identity = { hostname: hostnameOf(id), machineId, isOnLan: bridge !== undefined }
+  const volume = makeSeed({ userData, networkConfig, ...identity, digest: digestOf(data) }, WAITING_AT)
   await writeDisk({ files, qemu, index: 'cloud-init' }, 0, keepsWaiting ? volume : Buffer.concat([volume], BUILT_IN_BYTES['cloud-init']))
 }
 

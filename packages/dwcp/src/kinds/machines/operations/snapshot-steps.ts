@@ -22,7 +22,7 @@ import { Count } from '../../../operations/entry/schemas.js'
 import { requireExpected } from '../../../workload-uids.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { afterMoves } from '../snapshot-custody.js'
-import { type Note, noteText, parseNote } from '../wanted-note.js'
+import { type Note, noteText, parseNote, stoppedNote } from '../wanted-note.js'
 import { ownSnapshots, SnapshotSchema, snapshotError } from './snapshot-survey.js'
 
 /** `from` is the node with the machine or the snapshot that is read. */
@@ -274,10 +274,16 @@ async function clone(order: Extract<Step, { step: 'clone' }>, work: Work): Promi
     throw snapshotError(as, 'name-taken', `a spec declares ${as}: choose another name for the clone`)
   const others = fleet.disks.newest()
   const original = others.find(({ id }) => id === order.workload)
+  let isLeftOff = false
+  const leaveOff = (archived: string | undefined): string => {
+    isLeftOff = true
+    return stoppedNote(MACHINE_KIND, archived)
+  }
   const notes = await withArchive(order, { use: 'clone', ...withoutUndefined({ snapshot: name }) }, work, (archive) =>
-    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports, others }, original }),
+    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports, others }, leaveOff, original }),
   )
   await fleet.disks.local.read(as)
+  if (isLeftOff) return { notes, isRunning: false }
   const failure = await boot(as, work)
   return { notes: [...notes, ...(failure ? [failure] : [])], isRunning: failure === undefined }
 }

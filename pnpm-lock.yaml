@@ -962,16 +962,10 @@ importers:
         version: link:../sim
       '@exodus/bytes':
         specifier: 1.16.0
-        version: 1.16.0(@noble/hashes@2.5.1)
+        version: 1.16.0(@noble/hashes@2.0.1)
       '@noble/ciphers':
         specifier: 2.5.0
         version: 2.5.0
-      '@noble/curves':
-        specifier: 2.5.2
-        version: 2.5.2
-      '@noble/hashes':
-        specifier: 2.5.1
-        version: 2.5.1
       '@types/luxon':
         specifier: 3.7.6
         version: 3.7.6
@@ -1636,16 +1630,8 @@ packages:
     resolution: {integrity: sha512-vs1Az2OOTBiP4q0pwjW5aF0xp9n4MxVrmkFBxc6EKZc6ddYx5gaZiAsZoq0uRRXWbi3AT/sBqn05eRPtn1JCPw==}
     engines: {node: '>= 20.19.0'}
 
-  '@noble/curves@2.5.2':
-    resolution: {integrity: sha512-3bU/EFdhd0MOqZOtnbY3LleUMT4ZFoGJxSWo8vZkmDnsxcQ3iUPHJ0F9PV6nQHo3RAaAG9VGy/OJYQUCk93meQ==}
-    engines: {node: '>= 20.19.0'}
-
   '@noble/hashes@2.0.1':
     resolution: {integrity: sha512-XlOlEbQcE9fmuXxrVTXCTlG2nlRXa9Rj3rr5Ue/+tX+nmkgbX720YHh0VR3hBF9xDvwnb8D2shVGOwNx+ulArw==}
-    engines: {node: '>= 20.19.0'}
-
-  '@noble/hashes@2.5.1':
-    resolution: {integrity: sha512-mhnBGOEFngMqupzVZ3fN0kiDrb5SMM9mXnG3FE4FlUSR+wRlaUr1P5GGvTc7aaiZfW5ZtDwPMILuy7IyNpIE4g==}
     engines: {node: '>= 20.19.0'}
 
   '@opentelemetry/api@1.9.1':
@@ -4314,9 +4300,9 @@ snapshots:
   '@esbuild/win32-x64@0.28.2':
     optional: true
 
-  '@exodus/bytes@1.16.0(@noble/hashes@2.5.1)':
+  '@exodus/bytes@1.16.0(@noble/hashes@2.0.1)':
     optionalDependencies:
-      '@noble/hashes': 2.5.1
+      '@noble/hashes': 2.0.1
 
   '@gerrit0/mini-shiki@3.23.0':
     dependencies:
@@ -4400,13 +4386,7 @@ snapshots:
     dependencies:
       '@noble/hashes': 2.0.1
 
-  '@noble/curves@2.5.2':
-    dependencies:
-      '@noble/hashes': 2.5.1
-
   '@noble/hashes@2.0.1': {}
-
-  '@noble/hashes@2.5.1': {}
 
   '@opentelemetry/api@1.9.1': {}
 

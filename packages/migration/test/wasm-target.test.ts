@@ -45,7 +45,7 @@ describe('prepare refuses, with the reason', () => {
     ['another kind', { kind: 'qemu' }, /"qemu"/],
     ['another version', { version: 2 }, /version 2/],
     ['what this node does not offer', { requires: { abi: '1', gpu: 'yes' } }, /gpu yes/],
-    ['another ABI', { requires: { abi: '5' } }, /abi 5/],
+    ['another ABI', { requires: { abi: '6' } }, /abi 6/],
     ['no region', { regions: [] }, /0 regions/],
     [
       'two regions',

@@ -15,6 +15,8 @@ interface Host {
   (operation: typeof LOG | typeof FAIL | typeof NOTE, text: string): void
   /** Returns the length in bytes, and sends nothing if that is too much. */
   (operation: typeof ANSWER, ticket: number, head: string, body?: ArrayBufferLike): number
+  /** Writes the result over the request, and returns its length. Only the part `subtle` may call it, since other modules lack the import. */
+  (operation: typeof CRYPTO, request: ArrayBufferLike): number
   (operation: typeof NEXT_PART): string | undefined
   (operation: typeof CLASS_OF, value: object): number
   /** At least as many as the object has, without the items of an array. It is -1 for a proxy. */
@@ -69,3 +71,4 @@ export const GRANT = 15
 export const TAKE_USES = 16
 export const KEY_COUNT = 17
 export const STEPS_LEFT = 18
+export const CRYPTO = 19

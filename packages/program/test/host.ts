@@ -4,6 +4,7 @@ import { randomFillSync } from 'node:crypto'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { cryptoFunction } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
 import { type BuildOptions, buildProgram } from '../src/index.ts'
 import { decodeLogLine } from '../src/messages/env.ts'
@@ -57,7 +58,9 @@ export class Host {
   constructor(module: Uint8Array, former?: Host | { readonly nowMs: number; readonly left?: string }) {
     this.nowMs = former?.nowMs ?? Date.UTC(2030, 0, 1)
     const view = (at: number, length: number): Buffer => Buffer.from(this.exports.memory.buffer, at, length)
+    const compute = cryptoFunction()
     const dwcp = {
+      crypto: (at: number, length: number) => Buffer.from(compute(view(at, length))).copy(view(at, length)),
       random: Math.random,
       now: () => this.nowMs,
       wake: () => {},

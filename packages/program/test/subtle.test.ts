@@ -44,6 +44,53 @@ test('a compressed point is imported, and a point beside the curve or the public
   expect(await imported('jwk', { ...one, d: other?.d }, 'sign')).toBeUndefined()
 })
 
+test('signatures that are crafted at the edges of their numbers get the verdict of Node', async () => {
+  const twins = new Twins(host)
+  const number = (bytes: Uint8Array): bigint => BigInt(`0x${Buffer.from(bytes).toString('hex')}`)
+  const bytesOf = (value: bigint): Buffer => Buffer.from(value.toString(16).padStart(64, '0').slice(-64), 'hex')
+  const verdicts = async (algorithm: object, { privateKey, publicKey }: Loose, craft: (r: Buffer, s: Buffer) => Uint8Array[][]) => {
+    const signing = await twins.alike('importKey', 'jwk', privateKey.export({ format: 'jwk' }), algorithm, false, ['sign'])
+    const key = await twins.alike('importKey', 'jwk', publicKey.export({ format: 'jwk' }), algorithm, false, ['verify'])
+    const signature = Buffer.from((await twins.each('sign', algorithm, signing, DATA))[1])
+    const all = craft(signature.subarray(0, 32), signature.subarray(32))
+    return Array.fromAsync(all, (halves) => twins.alike('verify', algorithm, key, Uint8Array.from(Buffer.concat(halves)), DATA))
+  }
+  const zero = Buffer.alloc(32)
+  const n = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n
+  const ofEcdsa = await verdicts(ES256, generateKeyPairSync('ec', { namedCurve: 'P-256' }), (r, s) => [
+    [r, s],
+    [r, bytesOf(n - number(s))],
+    ...[zero, bytesOf(n), bytesOf(1n)].flatMap((edge) => [
+      [r, edge],
+      [edge, s],
+      [edge, edge],
+    ]),
+    [r, s, Buffer.alloc(1)],
+    [r, s, Buffer.alloc(9000)],
+    [],
+  ])
+  expect(ofEcdsa).toEqual([true, true, ...Array(12).fill(false)])
+  const order = 2n ** 252n + 27742317777372353535851937790883648493n
+  const ofEd25519 = await verdicts({ name: 'Ed25519' }, generateKeyPairSync('ed25519'), (r, s) => [
+    [r, s],
+    [r, bytesOf(number(s.toReversed()) + order).toReversed()],
+    [bytesOf(1n).toReversed(), zero],
+    [r, s, Buffer.alloc(1)],
+    [r],
+  ])
+  expect(ofEd25519).toEqual([true, false, false, false, false])
+})
+
+test('the top level can import a public key', async () => {
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const imported = (key: typeof publicKey, usage: string): string =>
+    `crypto.subtle.importKey('jwk', ${JSON.stringify(key.export({ format: 'jwk' }))}, ${JSON.stringify(ES256)}, false, ['${usage}'])`
+  const reading = await buildText(
+    `const key = ${imported(publicKey, 'verify')}\nexport default class { async type() { return (await key).type } }`,
+  )
+  expect(new Host(reading).call('type')).toBe('public')
+})
+
 test('what a program cannot do is refused at once, and says so', () => {
   const call = (...values: unknown[]): Loose => host.call('subtle', ...values)
   const password = call('importKey', 'raw', DATA, 'PBKDF2', false, ['deriveBits']).result

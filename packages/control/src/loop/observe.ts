@@ -47,7 +47,7 @@ export function observe(parts: Parts): Observed {
   const usage = new Map(ids.map((id) => [id, contents.usage(id)]))
   const watching = new Set(ids.filter((id) => id === node.id || node.fleet.supports(id, 'health')))
   const isMixed = hasOlderMembers(parts)
-  const tooOldFor = { migrations: ids.filter((id) => id !== node.id && !node.fleet.supports(id, 'migrations')) }
+  const tooOldFor = { 'crypto-import': ids.filter((id) => id !== node.id && !node.fleet.supports(id, 'crypto-import')) }
   const workloads = new Map<string, ObservedWorkload>()
   for (const { ended, epoch, keepers, owner, workload } of node.ownership.allKnown()) {
     const said = published.get(`${owner} ${workload}`)

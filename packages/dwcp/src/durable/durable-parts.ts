@@ -60,6 +60,8 @@ export interface DurableParts {
   /** The other members that may keep a copy of a workload, best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   readonly peers: {
+    /** The other nodes of the fleet, also those that are down. */
+    members(): readonly NodeId[]
     supports(node: NodeId, feature: Feature): boolean
     /** Undefined while nothing is known of the node. */
     labelsOf(node: NodeId): Readonly<Record<string, string>> | undefined

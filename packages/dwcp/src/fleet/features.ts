@@ -111,6 +111,8 @@ const FEATURES = [
   'jobs',
   // It runs machines on the bridges that it offers, and reads the specs that name bridges.
   'bridges',
+  // It offers the import `crypto` to modules, and replays the records that have its results.
+  'crypto-import',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -58,5 +58,5 @@ export const featureOfDurable = (kind: string | undefined): 'durable-machines' |
   kind === MACHINE_KIND ? 'durable-machines' : undefined
 
 /** What a node has to announce that runs the program with this digest, which names the version of its interface. */
-export const featureOfProgram = (digest: string | undefined): 'migrations' | undefined =>
-  digest?.split(';').includes('abi=4') ? 'migrations' : undefined
+export const featureOfProgram = (digest: string | undefined): 'crypto-import' | undefined =>
+  digest?.split(';').includes('abi=5') ? 'crypto-import' : undefined

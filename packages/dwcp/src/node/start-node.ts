@@ -277,6 +277,7 @@ async function openParts(
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
+    members: () => fleet.view.members(),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
     whyNoKeeper: (workload, peer) => fleet.scheduler.whyNoKeeper(workload, peer),
     whyCannotRun: (workload, peer) => fleet.scheduler.whyCannotRun(workload, peer),

@@ -23,7 +23,7 @@ export function whyCannotRun(metadata: NodeMetadata | undefined, { fields = {}, 
     [featureOfDurable(kind), `its version has no durable ${kindInWords(kind ?? '')}s`],
     [isInline(fields) ? 'inline-machines' : undefined, LACKS_INLINE],
     [featureOfOptions(fields), LACKS_OPTIONS],
-    [featureOfProgram(program), 'it is too old for a class with migrations'],
+    [featureOfProgram(program), 'it is too old for a class that uses crypto.subtle'],
     [stoppedBy === undefined ? undefined : 'stopped-programs', 'it is too old for a stopped program'],
   ] as const
   return whyUnable(metadata.kinds, { kind }) ?? needs.find(([feature]) => feature !== undefined && !supports(metadata, feature))?.[1]

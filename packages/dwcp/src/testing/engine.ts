@@ -1,6 +1,6 @@
 // The host of docs/reference/wasm-abi.md for one class, in the calling thread. Like a node, it gets a state back by a replay of its inputs.
 import { createCipheriv, randomBytes } from 'node:crypto'
-import { messageOf } from '@dwcp/base'
+import { cryptoFunction, messageOf } from '@dwcp/base'
 import { instantiateSleepers, moduleTraits } from '@dwcp/migration'
 
 /** A request with the ticket under which the class holds it. */
@@ -48,6 +48,10 @@ export class Engine {
   readonly module: Uint8Array
   readonly #key = randomBytes(32)
   readonly #inputs: Input[] = []
+  readonly #compute = cryptoFunction()
+  /** What `crypto` has given in the calls that have succeeded, and how many of these the instance has had. */
+  readonly #cryptoResults: Uint8Array[] = []
+  #cryptoCalls = 0
   #exports: Exports
   #sleepers: ReturnType<typeof instantiateSleepers> | undefined
   #nowMs = 0
@@ -93,7 +97,9 @@ export class Engine {
   replay(): void {
     this.#exports = this.#instantiate()
     this.wakeMs = Number.NEGATIVE_INFINITY
+    this.#cryptoCalls = 0
     for (const input of this.#inputs) this.#run(input)
+    this.#cryptoResults.length = this.#cryptoCalls
   }
 
   #attempt(input: Input): Outcome {
@@ -143,6 +149,11 @@ export class Engine {
       reply: (at: number, length: number) => answer(hold(), at, length),
       now: () => this.#nowMs,
       random: () => Number(random(8).readBigUInt64LE() >> 11n) / 2 ** 53,
+      crypto: (at: number, length: number) => {
+        const result = (this.#cryptoResults[this.#cryptoCalls++] ??= this.#compute(view(at, length)))
+        view(at, length).set(result)
+        return result.length
+      },
       wake: (atMs: number) => void (this.wakeMs = atMs),
       note: (at: number, length: number) => void (this.#note = view(at, length).toString()),
       log: (at: number, length: number) => this.#outcome.lines.push(view(at, Math.min(length, MAX_LOG_BYTES)).toString()),

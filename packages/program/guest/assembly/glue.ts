@@ -10,6 +10,7 @@
 @external('dwcp', 'wake') declare function wake(atMs: f64): void
 @external('dwcp', 'note') declare function note(pointer: usize, length: i32): void
 @external('dwcp', 'fail') declare function fail(pointer: usize, length: i32): void
+@external('dwcp', 'crypto') declare function openSsl(pointer: usize, length: i32): i32
 @external('wasi_snapshot_preview1', 'clock_time_get') declare function timeOfDay(id: i32, precision: i64, at: usize): i32
 @external('wasi_snapshot_preview1', 'random_get') declare function secretBytes(pointer: usize, length: i32): i32
 
@@ -90,7 +91,7 @@
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled, Ended }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses, KeyCount, StepsLeft }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses, KeyCount, StepsLeft, Crypto }
 const enum Use { Clock = 1, Randomness = 2, Job = 4 }
 const enum Reason { Steps, Memory, Granted }
 
@@ -363,6 +364,7 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
   if (operation == Operation.ResultOf) return stateOf(value) == FULFILLED ? resultOf(value) : newUndefined()
   if (operation == Operation.ClassOf) return newNumber(classOf(value))
   if (operation == Operation.KeyCount) return newNumber(classOf(value) == PROXY_CLASS ? -1 : load<i32>(load<usize>(load<usize>(value) + SHAPE_AT) + COUNT_AT))
+  if (operation == Operation.Crypto) return newNumber(openSsl(bytesOf(value, LENGTH), load<i32>(LENGTH)))
   if (operation == Operation.PrivateKeys) return privateKeys(value)
   if (operation == Operation.Answer) return newNumber(send(<i32>numberOf(value), load<usize>(values + 8), count > 3 ? load<usize>(values + 12) : 0))
   if (operation == Operation.Wake) store<f64>(WAKE, numberOf(value))

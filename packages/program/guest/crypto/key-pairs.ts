@@ -1,8 +1,6 @@
 // The keys of RSA, of NIST's curves and of Curve25519: how each is checked, and what it is inside SPKI, PKCS #8 and a JWK.
 // RFC 8017 (appendix A), RFC 5480, RFC 5915, RFC 8410, RFC 7518 and RFC 8037 define them.
 import { equalBytes, hexToBytes } from '@noble/ciphers/utils.js'
-import { ed25519 } from '@noble/curves/ed25519.js'
-import { p256, p384, p521 } from '@noble/curves/nist.js'
 import { joinBytes } from '../bytes.js'
 import { fail, refuse } from './arguments.js'
 import {
@@ -17,8 +15,8 @@ import {
   writeDer,
   writeInteger,
 } from './der.js'
-import { callEngine } from './engine.js'
 import { engineKeyOf, type KeyAlgorithm, type Material } from './keys.js'
+import { askOpenSsl } from './openssl.js'
 
 /** The members of a JWK that are numbers. */
 type Numbers = Readonly<Record<string, Uint8Array>>
@@ -37,18 +35,15 @@ interface Family {
   toNumbers(key: Material): Numbers
 }
 
-const CURVES: Readonly<Record<string, { readonly ecdsa: typeof p256; readonly bytes: number; readonly oid: string }>> = {
-  'P-256': { ecdsa: p256, bytes: 32, oid: '06082a8648ce3d030107' },
-  'P-384': { ecdsa: p384, bytes: 48, oid: '06052b81040022' },
-  'P-521': { ecdsa: p521, bytes: 66, oid: '06052b81040023' },
+const CURVES: Readonly<Record<string, { readonly bytes: number; readonly oid: string }>> = {
+  'P-256': { bytes: 32, oid: '06082a8648ce3d030107' },
+  'P-384': { bytes: 48, oid: '06052b81040022' },
+  'P-521': { bytes: 66, oid: '06052b81040023' },
 }
 /** Mbed TLS is built for no longer keys. */
 const MAX_RSA_BITS = 4096
 const RSA_NUMBERS = ['n', 'e', 'd', 'p', 'q', 'dp', 'dq', 'qi']
 const PUBLIC_KEY_TAG = 0xa1
-
-// Each object that sleeps would else compute a table of multiples at its first use of a curve, and store it.
-for (const { Point } of [p256, p384, p521, ed25519]) Point.BASE.precompute(1)
 
 const invalid = ({ type, name, namedCurve }: Material): never => fail('Data', `the data is no ${type} key of ${namedCurve ?? name}`)
 
@@ -61,11 +56,9 @@ export function curveOf(name = ''): (typeof CURVES)[string] {
   return (Object.hasOwn(CURVES, name) && CURVES[name]) || fail('NotSupported', `the curve "${name}" is not P-256, P-384 or P-521`)
 }
 
+/** The public part of a key of a curve. */
 export function publicBytesOf(key: Material): Uint8Array {
-  if (key.type === 'public') return key.bytes
-  if (key.name === 'Ed25519') return ed25519.getPublicKey(key.bytes)
-  const bytes = callEngine('exportKey', 'spki', engineKeyOf(key))
-  return bytes instanceof ArrayBuffer ? new Uint8Array(bytes) : invalid(key)
+  return key.type === 'public' ? key.bytes : (askOpenSsl('publicKey', key) ?? invalid(key))
 }
 
 /** Checks a key, and that the public key which came with it is its own. */
@@ -105,7 +98,7 @@ const rsa: Family = {
 }
 
 function nistCurve(namedCurve: string): Family {
-  const { ecdsa, bytes: size, oid } = curveOf(namedCurve)
+  const { bytes: size, oid } = curveOf(namedCurve)
   /** Some writers leave out the zeros that a number begins with. */
   const padded = (number: Uint8Array): Uint8Array => {
     const digits = withoutZeros(number)
@@ -115,12 +108,8 @@ function nistCurve(namedCurve: string): Family {
     kty: 'EC',
     identifier: hexToBytes(`06072a8648ce3d0201${oid}`),
     checked(key) {
-      if (key.type === 'private') return ecdsa.utils.isValidSecretKey(key.bytes) ? key.bytes : invalid(key)
-      try {
-        return ecdsa.Point.fromBytes(key.bytes).toBytes(false)
-      } catch {
-        return invalid(key)
-      }
+      const point = askOpenSsl('publicKey', key) ?? invalid(key)
+      return key.type === 'private' ? key.bytes : point
     },
     unpack(inner) {
       const items = readSequence(inner)

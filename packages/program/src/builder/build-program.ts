@@ -71,7 +71,8 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const { map, source, warnings } = bundled
   const { code, importsEnv } = withEnvIfUsed(bundled.code)
   for (const warning of warnings) onWarning(warning)
-  const scripts = await Promise.all(['runtime', ...partsFor(code)].map(async (name) => String(await guestFile(`${name}.js`))))
+  const parts = partsFor(code)
+  const scripts = await Promise.all(['runtime', ...parts].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
   const lined = withLineTable(withDeclarations(code, bundled, await hiddenMembersOf(code, bundled)), map)
@@ -85,6 +86,7 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
     source,
     importsEnv,
     sleeps,
+    importsCrypto: parts.includes('subtle'),
     subtle,
     entry,
     // A list that is computed may be empty by mistake.

@@ -1,5 +1,5 @@
 // Evaluates scripts in the engine and gives its memory. Nothing of this machine goes in, so the same scripts give the same bytes.
-import { seededRandom } from '@dwcp/base'
+import { cryptoFunction, seededRandom } from '@dwcp/base'
 import { ProgramError } from '../messages/program-error.js'
 import type { LineTable } from './line-table.js'
 import { functionsAndWeakMaps } from './live-objects.js'
@@ -41,6 +41,7 @@ export async function snapshot(
   options: SnapshotOptions,
 ): Promise<{ readonly memory: Buffer; readonly sleeps: boolean; readonly migrations: readonly ListedMigration[] | null }> {
   const random = seededRandom(1)
+  const compute = cryptoFunction()
   const refused = (text: string): ProgramError => refusedIn(options.name, text)
   let shared = 0
   let isWatching = false
@@ -57,6 +58,11 @@ export async function snapshot(
     dwcp: {
       ...Object.fromEntries(['now', 'receive', 'reply', 'hold', 'answer', 'note', 'log', 'wake'].map((name) => [name, () => 0])),
       random: () => watched('Math.random', random()),
+      crypto: (at: number, length: number) => {
+        const result = compute(memory().subarray(at, at + length))
+        memory().set(result, at)
+        return result.length
+      },
       fail: (at: number, length: number) => {
         throw refused(memory().toString('utf8', at, at + length))
       },

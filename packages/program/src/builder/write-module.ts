@@ -19,6 +19,8 @@ interface Description {
   readonly importsEnv: boolean
   /** Whether each object gets a heap of its own. */
   readonly sleeps: boolean
+  /** Whether it has the part that asks its node's OpenSSL. */
+  readonly importsCrypto?: boolean
   /** The hash of all that can run while an object is carried into a class that sleeps. */
   readonly entry?: string | undefined
   /** Whether the class says that it comes before the first migration. */
@@ -39,7 +41,7 @@ export function writeModule(engine: Uint8Array, memory: Buffer, description: Des
     const id = sections.varint()
     const content = sections.take(sections.varint())
     if (id === MEMORY) section(id, new ByteWriter().varint(1).varint(0).varint(pages).finish())
-    else if (id === IMPORTS && sleeps) section(id, sleeperImports(content))
+    else if (id === IMPORTS) section(id, importsFor(content, description))
     else if (id === EXPORTS) section(id, onlyExports(sleeps ? SLEEPER_EXPORTS : PROGRAM_EXPORTS, content, migrations.length > 0))
     else section(id, id === DATA ? segments(memory) : content)
   }
@@ -53,9 +55,15 @@ function readerOf(bytes: Uint8Array): ByteReader {
   return new ByteReader(bytes, (reason) => new Error(`the engine is damaged (${reason}); install @dwcp/program again`))
 }
 
-/** Renames `wake` to `sleep`. That marks the class, and older nodes refuse it, where they would give its objects one heap. */
-function sleeperImports(content: Uint8Array): Uint8Array {
-  return Buffer.from(Buffer.from(content).toString('latin1').replace('\u0004wake', '\u0005sleep'), 'latin1')
+/**
+ * A sleeper imports `sleep` in the place of `wake`, which marks it. A class that never calls `crypto` gets another function of that type in
+ * its place, so that it also runs on nodes of 3.4.0.
+ */
+function importsFor(content: Uint8Array, { importsCrypto, sleeps }: Description): Uint8Array {
+  let imports = Buffer.from(content).toString('latin1')
+  if (sleeps) imports = imports.replace('\u0004wake', '\u0005sleep')
+  if (!importsCrypto) imports = imports.replace('\u0006crypto', '\u0007receive')
+  return Buffer.from(imports, 'latin1')
 }
 
 function onlyExports(names: readonly string[], content: Uint8Array, hasMigrations: boolean): Uint8Array {

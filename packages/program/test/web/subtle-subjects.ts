@@ -228,7 +228,7 @@ export const subjects: Readonly<Record<string, readonly [seeds: number, Subject]
     async (draw, twins) => {
       const keys = await rsaPair(draw, twins, 'RSA-PSS', [['sign'], ['verify']])
       const saltLength = (await crypto.subtle.digest(keys.publicKey.nodes.algorithm.hash, new Uint8Array(0))).byteLength
-      await signs(draw, twins, { name: 'RSA-PSS', saltLength: mostly(draw, saltLength, 0, 1000, undefined) }, keys)
+      await signs(draw, twins, { name: 'RSA-PSS', saltLength: mostly(draw, draw.one([saltLength, 0, 5]), 1000, 2 ** 31, undefined) }, keys)
     },
   ],
   'RSA-OAEP': [

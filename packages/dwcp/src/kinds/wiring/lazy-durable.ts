@@ -82,6 +82,7 @@ export class LazyDurable implements AsyncDisposable {
       const { openDurable } = await import('./open-durable.js')
       const candidates = (workload: WorkloadId): readonly NodeId[] => this.#fleet?.candidates(workload) ?? []
       const peers: DurableParts['peers'] = {
+        members: () => this.#fleet?.members() ?? [],
         supports: (node, feature) => this.#fleet?.supports(node, feature) ?? false,
         labelsOf: (node) => this.#fleet?.labelsOf(node),
         whyNoKeeper: (workload, node) => this.#fleet?.whyNoKeeper(workload, node),

@@ -17,7 +17,7 @@ import type { WasmRequestOptions, WorkerThread, WorkloadEnd } from './worker-thr
 /** The version of the state format: module, pages of 4 KiB, host state. */
 export const STATE_VERSION = 1
 /** A module requires the second one only if it has later imports, and the third if it is a class that sleeps. */
-export const ABI_VERSIONS: readonly string[] = ['1', '2', '3', '4']
+export const ABI_VERSIONS: readonly string[] = ['1', '2', '3', '4', '5']
 
 /**
  * A WebAssembly program on this node.

@@ -19,6 +19,8 @@ export interface ModuleTraits {
   readonly source: string | undefined
   /** Is set for a class whose objects have heaps of their own. */
   readonly sleeps?: boolean
+  /** Is set for a module that lets its node sign and verify. A node of 3.4.0 cannot run it. */
+  readonly importsCrypto?: boolean
   /** Is set for a class that has numbered migrations. They are in their order. */
   readonly migrations?: readonly ClassMigration[]
 }
@@ -60,6 +62,7 @@ export function moduleTraits(module: Uint8Array): ModuleTraits {
       hasLaterImports: imports.some((name) => !FIRST_FUNCTIONS.has(name)),
       source,
       ...(imports.includes('sleep') && { sleeps: true }),
+      ...(imports.includes('crypto') && { importsCrypto: true }),
       ...(migrations && { migrations: v.parse(MigrationList, JSON.parse(new TextDecoder().decode(migrations))) }),
     }
   } catch {
@@ -103,9 +106,9 @@ export const trapNotice = (note: string): Uint8Array => Buffer.from(`${nodeReque
 export const drainNotice = (stage: 1 | 2): Uint8Array => Buffer.from(nodeRequestHead('drain', stage))
 
 /** The version of the ABI that a module needs. */
-export function abiOf(module: Uint8Array): '1' | '2' | '3' | '4' {
-  const { hasLaterImports, migrations, sleeps } = moduleTraits(module)
-  return migrations ? '4' : sleeps ? '3' : hasLaterImports ? '2' : '1'
+export function abiOf(module: Uint8Array): '1' | '2' | '3' | '4' | '5' {
+  const { hasLaterImports, importsCrypto, migrations, sleeps } = moduleTraits(module)
+  return importsCrypto ? '5' : migrations ? '4' : sleeps ? '3' : hasLaterImports ? '2' : '1'
 }
 
 function importsOf(module: Uint8Array): string[] {

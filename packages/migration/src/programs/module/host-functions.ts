@@ -21,6 +21,7 @@ export const DWCP_FUNCTIONS: ReadonlyMap<string, string> = new Map([
   ['fail', 'i32,i32->'],
   ['note', 'i32,i32->'],
   ['sleep', 'f64->'],
+  ['crypto', 'i32,i32->i32'],
 ])
 
 /** These return `NOSYS` whatever they are given, so only their result is checked. */

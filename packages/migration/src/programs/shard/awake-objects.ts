@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { cryptoFunction } from '@dwcp/base'
 import { Heap, type Outcome, type Surroundings, type Turn } from './heap.js'
 import { SCRATCH } from './heap-diff.js'
 import type { ObjectRecord, Records } from './records.js'
@@ -34,6 +35,8 @@ const MAX_AWAKE_BYTES = 192 << 20
  */
 const TURN_WEIGHT_BYTES = 256
 const STEP_WEIGHT_BYTES = 0.5
+/** Each result of `crypto` is kept with its turn. */
+const RESULT_WEIGHT_BYTES = 512
 /** A larger instance is kept only for the object that it had last, and only one such. */
 const LARGE_BYTES = 16 << 20
 /** A difference has at most five bytes for four, and a node of the tree is at least half full. */
@@ -44,7 +47,14 @@ const TAKE_ENV = '!["takeEnv",'
 const TAKE_EMPTY_ENV = Buffer.from(`${TAKE_ENV}{"settings":{},"declared":{},"secrets":{}}]`)
 
 /** For a turn that leaves no trace, or that has its randomness already. */
-export const SILENCE: Surroundings = { random: Math.random, secretBytes: randomBytes, log: () => {}, note: () => {} }
+export const SILENCE: Surroundings = {
+  random: Math.random,
+  secretBytes: randomBytes,
+  // A function that stayed would keep keys for as long as the thread lives.
+  crypto: (request) => cryptoFunction()(request),
+  log: () => {},
+  note: () => {},
+}
 
 /**
  * The objects that have run since they were saved, each in an instance. Which these are follows from the shard's inputs alone. Which
@@ -95,6 +105,7 @@ export class AwakeObjects {
     if (outcome.trap === undefined && (this.#fits(awake, turn, outcome, formerBytes) || mayUseReserve(outcome))) {
       awake.turns.push(turn)
       awake.weight += TURN_WEIGHT_BYTES + STEP_WEIGHT_BYTES * awake.heap.steps + (turn.inbox[0]?.length ?? 0)
+      awake.weight += RESULT_WEIGHT_BYTES * (turn.cryptoResults?.length ?? 0)
       return outcome
     }
     const lighter = outcome.trap === undefined ? this.#keepUnburdened(awake, { turn, outcome, formerBytes }, around) : undefined
@@ -105,10 +116,10 @@ export class AwakeObjects {
   }
 
   /** Gives the whole response of a turn, and leaves no trace of it. */
-  rehearse(record: ObjectRecord, turn: Turn): Spool | undefined {
+  rehearse(record: ObjectRecord, turn: Turn, { crypto }: Surroundings): Spool | undefined {
     const awake = this.#wake(record)
     // What the turn draws anew must be the same in a replay.
-    const around = { ...SILENCE, random: () => 0, secretBytes: (lengthBytes: number) => Buffer.alloc(lengthBytes) }
+    const around = { ...SILENCE, crypto, random: () => 0, secretBytes: (lengthBytes: number) => Buffer.alloc(lengthBytes) }
     const outcome = awake.heap.run(turn, around)
     const done = outcome.trap === undefined ? this.spools.unburden(awake.heap, { name: record.name, turn, outcome }, around) : undefined
     this.#undo(awake)

@@ -18,6 +18,8 @@ export interface Turn {
   /** These are drawn when the turn first needs them. */
   seed?: number
   key?: Uint8Array
+  /** What `crypto` has given, in the order of its calls. */
+  cryptoResults?: Uint8Array[]
 }
 
 /** What a turn has done. Nothing of it has left the heap yet. */
@@ -31,8 +33,8 @@ export interface Outcome {
   trap?: string
 }
 
-/** Where a turn's randomness comes from, and where its lines and notes go. */
-export type Surroundings = Pick<ShardHost, 'random' | 'secretBytes' | 'log' | 'note'>
+/** Where a turn's randomness and signatures come from, and where its lines and notes go. */
+export type Surroundings = Pick<ShardHost, 'random' | 'secretBytes' | 'crypto' | 'log' | 'note'>
 
 class Stop extends Error {}
 
@@ -57,7 +59,7 @@ export class Heap {
   readonly #memory: EngineMemory
   #bytes: Buffer = ZEROS
   #running:
-    | { turn: Turn; around: Surroundings; outcome: Outcome; received: number; random?: SeededRandom; secret?: SecretRandom }
+    | { turn: Turn; around: Surroundings; outcome: Outcome; received: number; calls: number; random?: SeededRandom; secret?: SecretRandom }
     | undefined
 
   constructor(compiled: object) {
@@ -143,7 +145,7 @@ export class Heap {
   /** @throws what is no fault of the object, and may not happen again in a replay. */
   run(turn: Turn, around: Surroundings): Outcome {
     const outcome: Outcome = { sent: [], sentBytes: 0 }
-    this.#running = { turn, around, outcome, received: 0 }
+    this.#running = { turn, around, outcome, received: 0, calls: 0 }
     try {
       this.#exports[turn.call]?.()
     } catch (error) {
@@ -186,6 +188,13 @@ export class Heap {
         const now = running()
         now.random ??= SeededRandom.seeded((now.turn.seed ??= Math.floor(now.around.random() * 2 ** 53)))
         return now.random.unit()
+      },
+      crypto(at: number, lengthBytes: number) {
+        const now = running()
+        const request = part(at, lengthBytes)
+        const result = ((now.turn.cryptoResults ??= [])[now.calls++] ??= now.around.crypto(request))
+        request.set(result)
+        return result.length
       },
       receive(at: number, capacityBytes: number) {
         const now = running()

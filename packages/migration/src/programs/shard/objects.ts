@@ -164,7 +164,7 @@ export class Objects {
     return this.awake.spools.read(request, (name, turn) => {
       const record = this.named(name)
       if (record === undefined) return undefined
-      const spool = this.#catchUp(record) === undefined ? this.awake.rehearse(record, turn) : undefined
+      const spool = this.#catchUp(record) === undefined ? this.awake.rehearse(record, turn, this.#around) : undefined
       this.settle(record)
       return spool
     })

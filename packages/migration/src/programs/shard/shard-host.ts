@@ -7,6 +7,7 @@ export interface ShardHost {
   now(): number
   random(): number
   secretBytes(lengthBytes: number): Buffer
+  crypto(request: Uint8Array): Uint8Array
   receive(): Buffer | undefined
   hold(): number
   /** The ticket -1 stands for the request that is open. */
@@ -61,6 +62,10 @@ export function hostOver(imports: Imports, memory: EngineMemory): ShardHost {
     secretBytes(lengthBytes) {
       imported('random_get', WASI_MODULE)(0, lengthBytes)
       return Buffer.from(bytes.subarray(0, lengthBytes))
+    },
+    crypto(request) {
+      const lengthBytes = imported('crypto')(0, place(request))
+      return new Uint8Array(bytes.subarray(0, lengthBytes))
     },
     receive() {
       let lengthBytes = receive(0, bytes.length)

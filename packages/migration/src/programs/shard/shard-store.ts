@@ -68,6 +68,7 @@ export interface Spooled {
   readonly nowMs: number
   readonly seed?: number | undefined
   readonly key?: string | undefined
+  readonly cryptoResults?: readonly string[]
 }
 
 /** What the versions on the route of the objects have done to their migrations. */

@@ -76,10 +76,11 @@ export class Spools {
   }
 
   /** @returns false if there is no room to note its request. */
-  add(spool: Spool, name: string, { inbox: [request = new Uint8Array(0)], nowMs, seed, key }: Turn): boolean {
+  add(spool: Spool, name: string, { inbox: [request = new Uint8Array(0)], nowMs, seed, key, cryptoResults }: Turn): boolean {
     const { state } = this.#store
     const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
-    const spooled: Spooled = { name, digest: spool.digest, request: base64(request), nowMs, seed, key: key && base64(key) }
+    const drawn = { seed, key: key && base64(key), ...(cryptoResults && { cryptoResults: cryptoResults.map(base64) }) }
+    const spooled: Spooled = { name, digest: spool.digest, request: base64(request), nowMs, ...drawn }
     const all = [...(state.spooled ?? []), [spool.stream, spooled] as const].filter(([, one]) => one.nowMs + STREAM_TIMEOUT_MS > nowMs)
     if (!hasRoomForReaders(this.#store, 2 * JSON.stringify(all).length)) return false
     state.spooled = new Map(all)
@@ -137,9 +138,10 @@ export class Spools {
   }
 }
 
-function turnOf({ request, nowMs, seed, key }: Spooled): Turn {
+function turnOf({ request, nowMs, seed, key, cryptoResults = [] }: Spooled): Turn {
   const drawn = { ...(seed !== undefined && { seed }), ...(key !== undefined && { key: Buffer.from(key, 'base64') }) }
-  return { call: 'serve', inbox: [Buffer.from(request, 'base64')], ticket: OWN_TICKET, nowMs, ...drawn }
+  const results = cryptoResults.map((result) => Buffer.from(result, 'base64'))
+  return { call: 'serve', inbox: [Buffer.from(request, 'base64')], ticket: OWN_TICKET, nowMs, ...drawn, cryptoResults: results }
 }
 
 function bodyReadIn(request: Buffer): readonly unknown[] {

@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ByteReader, ByteWriter, messageOf } from '@dwcp/base'
 import type { DwcpError } from '@dwcp/interface'
-import type { Hash } from '@dwcp/native-rdma/hash'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { instantiate, type ProgramInstance } from '../module/class-engine.js'
 import { type EngineMemory, engine } from '../module/engine-types.js'
@@ -11,11 +10,12 @@ import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter } from '../
 import { flatMemory, type ProgramMemory } from '../module/program-memory.js'
 import { SECRET_KEY_BYTES, SecretRandom } from '../secret-random.js'
 import { SeededRandom } from '../seeded-random.js'
-import type { PagingOptions } from '../shard/paged-memory.js'
 import { instantiateShard, type ShardInstance } from '../shard/shard-instance.js'
-import { type Answer, ClientRequests, type MailboxLimits, type WorkloadRequest } from './client-requests.js'
-import { type CurrentWork, MAX_CURRENT_WORK_BYTES } from './current-work.js'
+import { type Answer, ClientRequests, type WorkloadRequest } from './client-requests.js'
+import { CryptoResults } from './crypto-results.js'
+import { MAX_CURRENT_WORK_BYTES } from './current-work.js'
 import { type HostState, INPUT_DIGEST_BYTES } from './host-state.js'
+import type { ProgramOptions } from './instance-options.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
 import { wasiImports } from './wasi.js'
 
@@ -27,33 +27,6 @@ const MAX_BLOCKED_SLICES = 10
 
 /** The program has called `fail`. */
 class Failure extends Error {}
-
-/** What a program gives to its host while it runs. */
-export interface ProgramEvents {
-  onAnswer(answer: Answer): void
-  onLog(text: string): void
-  onHeld?(client: string): void
-  /** Is called when the program turns to another request, or to other work that it has noted. */
-  onWork?(): void
-}
-
-export interface ProgramOptions {
-  readonly hash: Hash
-  readonly limits: MailboxLimits
-  readonly events: ProgramEvents
-  /** A safe integer of at least 0. */
-  readonly seed: number
-  /** The key of `random_get`. @defaultValue a new one */
-  readonly key?: Uint8Array | undefined
-  /**
-   * Whether the state comes from elsewhere. The instance then has no data of its own and does not run its start function: its memory is
-   * filled from outside, and {@link Program.restore} supplies the rest.
-   */
-  readonly restoring: boolean
-  /** Is told what the program works on. */
-  readonly currentWork?: CurrentWork | undefined
-  readonly paging?: PagingOptions | undefined
-}
 
 /**
  * One instance of a module, whose whole state can be read and set. It is deterministic: what it does follows from the inputs of its
@@ -85,6 +58,7 @@ export class Program {
   admitBytes: number = Number.POSITIVE_INFINITY
   readonly #module: CheckedModule
   readonly #options: ProgramOptions
+  readonly #crypto = new CryptoResults()
   #clientRequests: ClientRequests
   #random: SeededRandom
   #secret: SecretRandom | undefined
@@ -145,9 +119,10 @@ export class Program {
    * Runs one slice.
    *
    * @param replayed - The requests of a recorded slice, which are shown to this one as if they had arrived.
+   * @param cryptoResults - What the import `crypto` gave to that slice.
    * @throws `ERR_WORKLOAD_TRAPPED`. The program must not run on after that.
    */
-  slice(nowMs: number, budget: number, replayed: readonly WorkloadRequest[] = []): SliceInput {
+  slice(nowMs: number, budget: number, replayed: readonly WorkloadRequest[] = [], cryptoResults: readonly Uint8Array[] = []): SliceInput {
     for (const request of replayed) this.#clientRequests.acceptRecorded(request)
     const isSave = budget === 0 && this.sleepers !== undefined
     const requests = isSave ? [] : this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
@@ -157,8 +132,9 @@ export class Program {
     this.slices++
     this.nowMs = nowMs
     this.isUnsaved = false
+    this.#crypto.begin(cryptoResults)
     if (isSave) this.#guarded(() => this.#call('save'))
-    if (isSave) return input
+    if (isSave) return this.#crypto.end(input)
     this.wakeMs = undefined
     this.hasReceived = false
     this.#hasDeclined = false
@@ -179,7 +155,7 @@ export class Program {
     this.more = status === 1
     this.finished = status === 2
     if (this.#blocked !== undefined && this.#hasDeclined && status === 0) this.#blocked.slices++
-    return input
+    return this.#crypto.end(input)
   }
 
   /** Tells, once, of a request that blocks all others for good. A program that offers no room at all only asks for the length. */
@@ -326,6 +302,7 @@ export class Program {
       receive: (pointer: number, capacityBytes: number) => this.#receive(pointer >>> 0, capacityBytes >>> 0),
       reply: (pointer: number, lengthBytes: number) => this.#reply(this.#replyAt(pointer >>> 0, lengthBytes >>> 0)),
       hold: () => this.#hold(),
+      crypto: (pointer: number, lengthBytes: number) => this.#crypto.answer(this.#view(pointer >>> 0, lengthBytes >>> 0)),
       answer: (ticket: number, pointer: number, lengthBytes: number) => {
         const bytes = this.#replyAt(pointer >>> 0, lengthBytes >>> 0)
         if (this.#entering === undefined || (this.isClass && !this.#leaving))

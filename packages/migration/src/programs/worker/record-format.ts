@@ -3,7 +3,7 @@ import { wasmError } from '../errors.js'
 import type { RequestName, SliceInput } from './slice-input.js'
 
 /** `ticks` is how far the clock has advanced since the slice before. */
-export type RecordedInput = Pick<SliceInput, 'budget' | 'requests'> & { readonly ticks: number }
+export type RecordedInput = Pick<SliceInput, 'budget' | 'cryptoResults' | 'requests'> & { readonly ticks: number }
 
 /** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */
 export type RecordContent =
@@ -15,6 +15,8 @@ export type RecordContent =
 
 /** Only earlier versions write `announced` and `empty`. In `laterSlices`, a shard has followed rules that 3.1.0 lacks. */
 export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7, laterSlices: 11 } as const
+/** The first byte of a record that has the results of `crypto` for its last slice, and behind them a whole record of slices. */
+const WITH_RESULTS = 12
 /** Added to the kind of a record that confirms the announced slice before it. The check of that slice follows the kind. */
 const CONFIRMS = 0x80
 /** A replay that differs passes one check in 2^32. Damage to a record is found by the checksums of the log. */
@@ -30,6 +32,13 @@ export function writeInput(record: ByteWriter, { ticks, budget, requests }: Reco
   record.varint(ticks).varint(budget * (MANY + 1) + Math.min(requests.length, MANY))
   if (requests.length >= MANY) record.varint(requests.length)
   for (const { client, sequence, payload } of requests) record.text(client).varint(sequence).varint(payload.length).raw(payload)
+}
+
+/** Adds what the import `crypto` gave in its last slice to a record of slices. */
+export function withResults(record: Uint8Array, cryptoResults: readonly Uint8Array[]): Uint8Array {
+  const whole = new ByteWriter().u8(WITH_RESULTS).varint(cryptoResults.length)
+  for (const result of cryptoResults) whole.varint(result.length).raw(result)
+  return whole.raw(record).finish()
 }
 
 export const kindOf = (record: Uint8Array | undefined): number => (record?.[0] ?? 0) & ~CONFIRMS
@@ -65,15 +74,21 @@ export function failureRecord(message: string, shown: Iterable<RequestName>): Ui
 /** @throws `ERR_WORKLOAD_DAMAGED` */
 export function decodeRecord(data: Uint8Array): RecordContent {
   const reader = new ByteReader(data, (reason) => wasmError('ERR_WORKLOAD_DAMAGED', `a record of the log cannot be read: ${reason}`))
-  const kind = reader.u8() & ~CONFIRMS
+  const first = reader.u8() & ~CONFIRMS
   reader.take(confirmationIn(data) === undefined ? 0 : CHECK_BYTES)
+  const cryptoResults: Uint8Array[] = []
+  for (let left = first === WITH_RESULTS ? reader.varint() : 0; left > 0; left--) cryptoResults.push(reader.take(reader.varint()))
+  const kind = first === WITH_RESULTS ? reader.u8() : first
   switch (kind) {
     case RECORD_KINDS.announced:
       return { kind: 'announced', input: readInput(reader) }
     case RECORD_KINDS.slices:
     case RECORD_KINDS.laterSlices: {
       const inputs: RecordedInput[] = []
-      while (reader.leftBytes > CHECK_BYTES) inputs.push(readInput(reader))
+      while (reader.leftBytes > CHECK_BYTES) {
+        const input = readInput(reader)
+        inputs.push(reader.leftBytes > CHECK_BYTES || cryptoResults.length === 0 ? input : { ...input, cryptoResults })
+      }
       return { kind: 'slices', inputs, check: reader.take(CHECK_BYTES), ...(kind === RECORD_KINDS.laterSlices && { hasLaterRules: true }) }
     }
     case RECORD_KINDS.failure: {

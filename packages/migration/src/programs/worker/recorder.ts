@@ -17,6 +17,7 @@ import {
   sleepRecord,
   sleepStepMs,
   TICKS_PER_MS,
+  withResults,
   writeInput,
 } from './record-format.js'
 import type { RequestName, SliceInput } from './slice-input.js'
@@ -163,13 +164,14 @@ export class Recorder {
     this.#record ??= new ByteWriter().u8(RECORD_KINDS.slices)
     writeInput(this.#record, { ticks, budget, requests: input.requests })
     this.#noteSlice()
+    if (input.cryptoResults !== undefined) return this.flush(input.cryptoResults)
     const isDue = this.#answers.length > 0 || this.#program.finished || this.#record.length >= RECORD_BYTES
     if (isDue || performance.now() < this.#waryUntilMs) this.flush()
     else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
   }
 
-  /** Sends the slices that wait for a record. */
-  flush(): void {
+  /** Sends the slices that wait for a record. @param cryptoResults - Those of the last one. */
+  flush(cryptoResults?: readonly Uint8Array[]): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
     const record = this.#record
@@ -181,7 +183,7 @@ export class Recorder {
       data[0] = RECORD_KINDS.laterSlices
       laterRules.haveApplied = false
     }
-    this.#send(data)
+    this.#send(cryptoResults === undefined ? data : withResults(data, cryptoResults))
   }
 
   /** Says whether a node that lacks the later rules of shards may have to replay what follows. One record has one set of rules. */
@@ -279,7 +281,8 @@ export class Recorder {
 
   #replaySlices(inputs: readonly RecordedInput[], check: Uint8Array): void {
     try {
-      for (const { ticks, budget, requests } of inputs) this.#program.slice(this.#clockAfter(ticks), budget, requests)
+      for (const { ticks, budget, requests, cryptoResults } of inputs)
+        this.#program.slice(this.#clockAfter(ticks), budget, requests, cryptoResults)
     } catch (error) {
       throw this.#diverged(messageOf(error))
     }

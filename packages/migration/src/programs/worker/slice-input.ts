@@ -15,6 +15,8 @@ export interface SliceInput {
   readonly seed?: number
   /** The key of `random_get`, from which the program's secrets follow. Only the first slice of a module that imports it has it. */
   readonly key?: Uint8Array
+  /** What the import `crypto` has given, in the order of its calls. Only a slice that has called it has this. */
+  readonly cryptoResults?: readonly Uint8Array[]
 }
 
 const SCRATCH_BYTES = 64 << 10

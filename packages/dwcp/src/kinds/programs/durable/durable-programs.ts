@@ -223,6 +223,7 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     const workload = this.require(id)
     requireNotStopped(workload)
     if (isRepeated(workload, module)) return { isRepeated: true, note: repeatNote(id) }
+    this.formerStates.requireAbleNodes(workload, programDigest(module))
     const past = await this.#pastOf(workload, module)
     const warning = returnWarning(workload, module, past.formerProgram)
     return withWarning({ report: await workload.tryUpgrade(module, past) }, warning)
@@ -235,9 +236,11 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     return { formerProgram: this.formerStates.formerProgramOf(workload), isEarlierRevision }
   }
 
-  /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */
+  /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE`, `ERR_CORE_UNSUPPORTED` */
   formerState(id: WorkloadId): FormerState & { readonly path: string } {
-    return this.formerStates.require(this.require(id))
+    const state = this.formerStates.require(this.require(id))
+    this.formerStates.requireAbleNodes(this.require(id), state.formerProgram)
+    return state
   }
 
   async revert(id: WorkloadId): Promise<void> {

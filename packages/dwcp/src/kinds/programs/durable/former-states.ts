@@ -5,12 +5,13 @@ import { join } from 'node:path'
 import { codeOf, isSystemError, makeDirectory, replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
-import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
 import type { DurableParts } from '../../../durable/durable-parts.js'
 import type { Feature } from '../../../fleet/features.js'
 import { sendStream } from '../../../send-stream.js'
 import { splitHead } from '../../../stream-head.js'
+import { traitsOf } from '../../../workloads/owned-programs.js'
+import { featureOfProgram } from '../../kind-names.js'
 
 /** Describes the checkpoint that a workload had when it was upgraded. */
 export interface FormerState {
@@ -115,6 +116,27 @@ export class FormerStates implements Disposable {
     return fitting.map(([path, state]) => ({ ...state, path })).sort((one, other) => other.index - one.index)[0]
   }
 
+  /**
+   * Refuses a program that a replica could not run. A shard keeps former builds for the objects that still sleep, which its digest does not
+   * tell. So it gains or loses such a need only when no node of the fleet lacks what it needs.
+   *
+   * @throws `ERR_CORE_UNSUPPORTED`
+   */
+  requireAbleNodes(workload: DurableWorkload, nextProgram: string): void {
+    const { ownership, peers, self } = this.#parts
+    const { id } = workload
+    const [present, next] = [workload.program, nextProgram].map(featureOfProgram)
+    const needsAll = present !== next && traitsOf(workload).sleeps === true
+    const feature = needsAll ? (present ?? next) : next
+    const nodes = [...(ownership.known(id)?.keepers ?? []), ...(needsAll ? peers.members() : [])]
+    const old = feature && nodes.find((node) => node !== self && peers.labelsOf(node) && !peers.supports(node, feature))
+    if (old === undefined) return
+    const role = needsAll ? 'may get the objects' : 'keeps a copy'
+    const which = next === undefined ? 'present' : 'next'
+    const message = `the ${which} class uses crypto.subtle, and ${old}, which ${role} of ${id}, is too old for that; upgrade that node first`
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id, node: old } })
+  }
+
   /** Upgrades a workload, and keeps its former state in place of any earlier one. It fails if that cannot be kept. */
   async upgrade(
     workload: DurableWorkload,
@@ -123,11 +145,7 @@ export class FormerStates implements Disposable {
   ): Promise<UpgradeReport | undefined> {
     const { clock, ownership, peers, self } = this.#parts
     const { id, program: formerProgram } = workload
-    const old = ownership.known(id)?.keepers?.find((node) => node !== self && peers.labelsOf(node) && !peers.supports(node, 'migrations'))
-    if (old !== undefined && moduleTraits(module).migrations !== undefined) {
-      const message = `the class has migrations, and ${old}, which keeps a copy of ${id}, does not know those; upgrade that node first`
-      throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id, node: old } })
-    }
+    this.requireAbleNodes(workload, programDigest(module))
     const earlier = options.isRepeated ? [] : this.#statesOf(id)
     const path = this.#newPath()
     const keepFormer = async (checkpoint: AsyncIterable<Uint8Array>, index: number): Promise<void> => {

@@ -4,6 +4,7 @@ import { callbackify } from 'node:util'
 import { writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { lookUpPermitted } from '@dwcp/migration/host'
+import { withoutPauseAtEnd } from './whole-bodies.js'
 
 /** Node does not export the agent of its `fetch`. It keeps one under these keys, which undici shares with applications. */
 const GLOBAL_KEYS = ['undici.globalDispatcher.2', 'undici.globalDispatcher.1']
@@ -19,15 +20,17 @@ const agents = new Map<string, unknown>()
  * @throws `ERR_CORE_DENIED`, which is otherwise the cause of the error of `fetch`
  */
 export async function checkedDispatcher({ hostname }: URL, named: readonly string[]): Promise<object> {
-  const Agent = GLOBAL_KEYS.map((key) => Reflect.get(globalThis, Symbol.for(key))).find(Boolean)?.constructor
+  const global = GLOBAL_KEYS.map((key) => Reflect.get(globalThis, Symbol.for(key))).find(Boolean)
+  const Agent = global?.constructor
   if (Agent?.name !== 'Agent') {
     // The application has chosen a proxy, which connects in this node's place, and may know names that this host does not.
     const { refused = [] } = (await lookUpPermitted(hostname, 0, named).catch(() => undefined)) ?? {}
     if (refused.length > 0) throw denied(hostname, refused)
-    return {}
+    return { dispatcher: global?.compose?.(withoutPauseAtEnd) }
   }
   const key = named.join()
-  if (!agents.has(key)) agents.set(key, new Agent({ connect: { lookup: lookupWith(named), autoSelectFamily: true } }))
+  if (!agents.has(key))
+    agents.set(key, new Agent({ connect: { lookup: lookupWith(named), autoSelectFamily: true } }).compose(withoutPauseAtEnd))
   return { dispatcher: agents.get(key) }
 }
 

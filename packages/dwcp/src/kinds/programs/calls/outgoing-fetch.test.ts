@@ -2,7 +2,8 @@ import dns from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, createServer as createTcpServer } from 'node:net'
+import { setTimeout } from 'node:timers/promises'
 import { lookUpPermitted } from '@dwcp/migration/host'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { allowedHosts } from './allowed-hosts.js'
@@ -24,11 +25,13 @@ async function serve(): Promise<{ port: number; connections: () => number }> {
   return { port, connections: () => count }
 }
 
-async function load(url: string, allowFetch: readonly string[], ofTenant?: readonly string[]): Promise<string> {
+const load = async (...given: Parameters<typeof bodyOf>): Promise<string> => new Response(await bodyOf(...given)).text()
+
+async function bodyOf(url: string, allowFetch: readonly string[], ofTenant?: readonly string[]): Promise<ReadableStream | null> {
   const effect = { url, method: 'GET', headers: [], body: new Uint8Array(0), redirect: 'follow' } as unknown as FetchEffect
   const rights = { allowFetch, isAllowed: allowedHosts(allowFetch), tenant: ofTenant && { name: 'shop', allowFetch: ofTenant } }
   const { body } = await fetchFor(effect, { ...rights, idempotencyKey: 'key', signal: AbortSignal.timeout(20_000) })
-  return new Response(body).text()
+  return body
 }
 
 const DENIED = { code: 'ERR_CORE_DENIED', message: expect.stringContaining('--allow-fetch 127.0.0.1:PORT') }
@@ -56,6 +59,24 @@ test("a tenant gets neither the node's literal address nor the open connection o
   const allowed = ['api.test', '127.0.0.1']
   expect(await load(`http://api.test:${port}/`, allowed, allowed)).toBe('reached')
   await expect(load(`http://api.test:${port}/`, allowed, ['api.test'])).rejects.toMatchObject(DENIED)
+})
+
+/** More than `fetch` buffers before it pauses, and so little that it arrives at once. */
+const BODY = 'x'.repeat(65_536 + 1000)
+
+test.each([
+  ['a length', `content-length: ${BODY.length}\r\n\r\n${BODY}`],
+  ['chunks', `transfer-encoding: chunked\r\n\r\n${BODY.length.toString(16)}\r\n${BODY}\r\n0\r\n\r\n`],
+  ['neither', `connection: close\r\n\r\n${BODY}`],
+])('a reader gets the end of a body with %s, although the server has closed the connection meanwhile', async (_name, rest) => {
+  const closed = Promise.withResolvers()
+  const server = createTcpServer((socket) => socket.on('close', closed.resolve).once('data', () => socket.end(`HTTP/1.1 200 OK\r\n${rest}`)))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  const body = await bodyOf(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`, ['127.0.0.1'])
+  // A parser that is paused in front of further bytes does not see the end, and so closes nothing.
+  await Promise.race([closed.promise, setTimeout(300)])
+  expect(await new Response(body).text()).toHaveLength(BODY.length)
 })
 
 // An address is its own result, so nothing is asked or sent.

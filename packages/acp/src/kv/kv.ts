@@ -219,11 +219,12 @@ export class Kv implements AsyncDisposable {
     const pieces = kept.keep?.length || kept.keepIfInBackup?.length || kept.keepsAccess ? withKept(this, backup, kept) : backup
     const id = crypto.randomUUID()
     const check = new BackupCheck()
-    // A dry run reads here what the members would.
-    const reader = dryRun ? new SnapshotReader() : undefined
+    // A dry run reads here what the members would. Any other reads the beginning, so that no other file is sent to them whole.
+    const reader = new SnapshotReader()
+    let readBytes = 0
     let part = 0
     const send = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
-      if (reader !== undefined) return
+      if (dryRun) return
       await this.#engine.submit({ kind: 'restore', id, part, isLast, bytes }, this.#roles, options.signal)
       part += 1
     }
@@ -231,11 +232,13 @@ export class Kv implements AsyncDisposable {
       for await (const bytes of pieces) {
         checkBytes('each piece of a backup', bytes)
         check.push(bytes)
-        reader?.push(bytes)
+        if (dryRun) reader.push(bytes)
+        else if (readBytes < PIECE_BYTES) reader.push(bytes.subarray(0, PIECE_BYTES))
+        readBytes += bytes.length
         for (let at = 0; at < bytes.length; at += PIECE_BYTES) await send(bytes.subarray(at, at + PIECE_BYTES), false)
       }
       check.finish()
-      reader?.finish()
+      if (dryRun) reader.finish()
     } catch (error) {
       // This makes all members drop the parts that were sent. Otherwise they would keep them until the next restore.
       part = 0

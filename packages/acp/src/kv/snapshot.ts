@@ -148,7 +148,8 @@ export class SnapshotReader {
     let offset = 0
     while (all.length - offset >= 4) {
       const length = all.readUInt32BE(offset)
-      if (length > FRAME_BYTES_MAX) throw malformed(`a frame of ${length} bytes`)
+      // No writer makes an empty frame. A file of zeros would be read to its end as millions of them.
+      if (length === 0 || length > FRAME_BYTES_MAX) throw malformed(`a frame of ${length} bytes`)
       if (all.length - offset - 4 < length) break
       this.#frame = { bytes: new Uint8Array(all.subarray(offset + 4, offset + 4 + length)), bounds: [], countedBytes: 0 }
       this.#read(new KvReader(this.#frame.bytes))

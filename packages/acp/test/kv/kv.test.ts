@@ -276,6 +276,15 @@ test('a backup of a kept revision comes back in another group, and revisions go 
   expect(text((await other.kv.get('a'))?.value)).toBe('newer')
 })
 
+test.each([false, true])('a file of zeros is refused at its first bytes (dryRun: %s)', async (dryRun) => {
+  const { kv } = await open()
+  let pieces = 0
+  function* zeros(): Generator<Uint8Array> {
+    while (pieces++ < 3) yield new Uint8Array(1024)
+  }
+  expect([await codeOf(kv.restore(zeros(), { dryRun })), pieces]).toEqual(['ERR_KV_MALFORMED', 1])
+})
+
 async function* half(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   await settled()
   yield bytes.subarray(0, bytes.length / 2)

@@ -18,6 +18,8 @@ export interface LogParts {
   readonly view: FleetView
   /** Whether ownership has a record of a workload, also one that has ended. */
   readonly isKnown: (workload: WorkloadId) => boolean
+  /** Whether this node is in a group, and that one is no member of it. */
+  readonly isOutsideGroup: (node: NodeId) => boolean
   /** The workloads that the name of a spec stands for. */
   readonly workloadsOf: (name: string) => readonly WorkloadId[] | undefined
   readonly closing: AbortSignal
@@ -216,6 +218,9 @@ class Reading {
   }
 
   #miss(node: NodeId, why: string): void {
+    const { isOutsideGroup, view } = this.#parts
+    // The lines of a member that was removed were given up with it, and nobody can bring them back.
+    if (isOutsideGroup(node) && !view.isAlive(node)) return
     if (!this.#missing.has(node)) this.#options.onWarning?.(`any lines that were logged on ${node} are missing: ${why}`)
     this.#missing.add(node)
   }

@@ -8,6 +8,7 @@ import { isImageVersion } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { digestOfSpec } from '../store/contents.js'
 import { isOwnSpec } from '../tenants/rules.js'
+import { LaterMoves } from './later-moves.js'
 import { type Status, troubleInWords } from './read-status.js'
 import { unknownSpec } from './write-specs.js'
 
@@ -64,6 +65,7 @@ export async function waitForSpecs(
     if (records.length === 0) throw unknownSpec(parts, spec.kind, spec.name, tenant)
   }
   const told = new Map<string, string>()
+  const laterMoves = new LaterMoves()
   let unsettledMs = store.clock.monotonicMs()
   // Ends when the caller cancels, at the latest.
   for (;;) {
@@ -82,7 +84,14 @@ export async function waitForSpecs(
     }
     const stuck = all.find(({ state }) => STUCK.includes(state))
     if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', troubleInWords(stuck.name, stuck))
-    const isSettled = all.every(({ state }) => SETTLED.includes(state))
+    const isDone = (workload: string): boolean => {
+      const { state = 'ending' } = now.plan.workloads.get(workload) ?? {}
+      // It has not run as a later revision of its spec declares.
+      return laterMoves.excuses(`${workload} ${contents.declared.get(workload)?.revision}`, state) || SETTLED.includes(state)
+    }
+    const isSettled = all
+      .flatMap(({ spec, state }) => (spec.kind === 'workload' ? namesOf(spec).map(isDone) : SETTLED.includes(state)))
+      .every(Boolean)
     if (!isSettled) unsettledMs = store.clock.monotonicMs()
     if (isSettled && (!isReportDue || store.clock.monotonicMs() - unsettledMs > REPORT_WAIT_MS)) return
     await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)

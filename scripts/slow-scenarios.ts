@@ -16,6 +16,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/group.scenario.test.ts',
   'packages/cli/test/limits.scenario.test.ts',
   'packages/cli/test/machines/bridge-offers.scenario.test.ts',
+  'packages/cli/test/machines/bridge.scenario.test.ts',
   'packages/cli/test/machines/cloud-image.scenario.test.ts',
   'packages/cli/test/machines/containers/options.scenario.test.ts',
   'packages/cli/test/machines/containers/registry.scenario.test.ts',

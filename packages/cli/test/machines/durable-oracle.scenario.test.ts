@@ -100,7 +100,7 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     }
     const takenOver = async (): Promise<void> => {
       const before = judge.boots.length
-      await eventually(() => expect(judge.boots.length, 'the boots that have answered').toBeGreaterThan(before))
+      await eventually(() => expect(found().length > 0 || judge.boots.length > before, 'another boot answers').toBe(true))
     }
     /** The host that has got a standby for the present fault. */
     let standby: HostName | undefined

@@ -69,6 +69,7 @@ export class ThreeHosts implements AsyncDisposable {
     const onLan = this.#lan && {
       listen: { host: this.#lan.addressOf(id), port: LAN_PORT },
       plaintext: 'trusted-network',
+      allowBridge: ['br0'],
     }
     const [execPath = '', ...execArgv] = this.#lan?.command(id, node) ?? node
     const words = [JSON.stringify({ ...options, ...onLan, ...further, peers, advertise: this.addressOf(id) })]

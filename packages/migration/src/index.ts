@@ -50,6 +50,7 @@ export { type DurableErrorCode, WASM_ERROR_CODES, type WasmErrorCode } from './p
 export { type MigrationPlan, planMigrations } from './programs/module/class-migrations.js'
 export { customSection, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from './programs/module/class-module.js'
 export { createPageTree, type PageTree } from './programs/page-tree.js'
+export { findChangedVariables, type VariableNews } from './programs/quickjs/changed-variables.js'
 export { type HashChainStatus, HashChainVerifier, hashChain } from './programs/samples/hash-chain.js'
 export { type KvReply, kv } from './programs/samples/kv.js'
 export { SIMULATION_CHECK_PAGES, type SimulationOptions, type SimulationStatus, simulation } from './programs/samples/simulation.js'

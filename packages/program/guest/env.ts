@@ -8,6 +8,8 @@ export interface StoredEnv {
   readonly settings: Readonly<Record<string, string>>
   readonly declared: Readonly<Record<string, string>>
   readonly secrets: Readonly<Record<string, EnvSecret>>
+  /** The secrets that were deleted after the release which an object takes late. Its constructor would not do what it did for the others. */
+  readonly withdrawn?: readonly string[]
 }
 
 /** `stored` is undefined until the first change. A class that imports `env` makes no object before that. */
@@ -57,7 +59,7 @@ export function changeEnv(change: EnvChange): void {
   const declared = change.declared ?? former?.declared ?? {}
   envStatus.stored = { settings: Object.fromEntries(settings), declared, secrets }
   const live = Object.entries(secrets).flatMap(([name, { value }]) => (value === null ? [] : [[name, value] as const]))
-  for (const name of Object.keys(values)) Reflect.deleteProperty(values, name)
+  for (const name of Reflect.ownKeys(values)) Reflect.deleteProperty(values, name)
   Object.assign(values, envStatus.stored.settings, declared, Object.fromEntries(live))
   hideFromLog(live)
 }
@@ -66,6 +68,12 @@ export function changeEnv(change: EnvChange): void {
 export function takeEnv(former: StoredEnv | undefined, change: EnvChange = {}): void {
   envStatus.stored = former && (envStatus.isUsed ? former : { ...former, secrets: {} })
   changeEnv(change)
+  for (const name of former?.withdrawn ?? []) {
+    const get = (): never => {
+      throw new Error(`it has read the secret ${name}`)
+    }
+    Object.defineProperty(values, name, { get, configurable: true })
+  }
 }
 
 export function describeEnv(): EnvState {

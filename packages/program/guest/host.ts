@@ -24,6 +24,14 @@ interface Host {
   (operation: typeof PRIVATE_KEYS, value: object): symbol[]
 }
 
+/** A variable of the top level of one of the user's files. A node finds its value through the closure `get`. */
+export interface ModuleVariable {
+  readonly name: string
+  readonly place: string
+  get(): unknown
+  set(value: unknown): void
+}
+
 /** What the builder, the runtime and the optional parts share. It is the global `$dwcp` until the user's code has been evaluated. */
 export interface Shared {
   readonly host: Host
@@ -36,6 +44,7 @@ export interface Shared {
     readonly files: readonly SourceFile[]
     readonly imports: readonly unknown[]
     readonly variables: readonly (readonly [value: unknown, name: string, line: number])[]
+    readonly own: readonly ModuleVariable[]
     readonly privateLines: readonly (readonly [first: number, last: number])[]
     /** The lines of classes, inner ones first, with the names of their `private` and `protected` members. */
     readonly hidden: readonly (readonly [first: number, last: number, names: readonly unknown[]])[]

@@ -24,6 +24,8 @@ import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
 import { meet, meetRuntime, noteTried, tryClasses } from './upgrade/origins.js'
 import { split } from './upgrade/split.js'
+import { meetVariables } from './upgrade/variables-out.js'
+import { staticList } from './upgrade/work.js'
 
 const REASONS = [
   'the program was stopped because it ran too long without waiting, as in an endless loop (maxSteps)',
@@ -32,7 +34,17 @@ const REASONS = [
 ]
 
 const clearTimer = (id: unknown): void => void dropTimer(id)
-const performance = { timeOrigin: 0, now: () => Date.now() - performance.timeOrigin }
+let originMs = 0
+// An upgrade would take a plain property for a variable that the user's code has changed.
+const performance = {
+  get timeOrigin() {
+    return originMs
+  },
+  set timeOrigin(atMs: number) {
+    originMs = atMs
+  },
+  now: () => Date.now() - originMs,
+}
 /** The builder puts the functions and weak collections of the heap here. */
 const found: unknown[] = []
 const rejected = new Map<unknown, unknown>()
@@ -125,12 +137,15 @@ Object.assign(shared, {
   meetRuntime: (): void => meetRuntime(found.splice(0)),
   meet(): string {
     try {
+      const own = shared.declared?.own ?? []
       meet(found.splice(0))
+      meetVariables(own)
       return ''
     } catch (error) {
       return errorText(error)
     }
   },
+  acceptedChanges: () => JSON.stringify(staticList('acceptedChanges')),
   sleeps: () => String(Reflect.get(classes.get('default') ?? {}, 'sleeps') === true),
   /** The builder calls this when the top level asks for the time or for randomness. Libraries do that for harmless ends. */
   refusalOf(what: string): string {

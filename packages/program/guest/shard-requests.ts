@@ -13,7 +13,7 @@ import { rewind } from './rewind.js'
 import { links } from './sockets/links.js'
 import { dropLink } from './sockets/sessions.js'
 import { serveOrder } from './sockets/socket-requests.js'
-import { methodsAtWork, upgradeRules } from './upgrade/work.js'
+import { hasTimerOfSetUp, methodsAtWork, upgradeRules } from './upgrade/work.js'
 
 /** Whether readers wait in the shard for a feed of this object. */
 let hasReaders = false
@@ -44,6 +44,7 @@ const REQUESTS: Readonly<Record<string, (...values: never[]) => string | void>> 
   collect: () => host(COLLECT),
   rules: () => JSON.stringify(upgradeRules()),
   atWork: (upgradedMs: number) => JSON.stringify(methodsAtWork(upgradedMs)),
+  setsUp: () => String(hasTimerOfSetUp()),
   reads: checkReads,
   order: serveOrder,
   unlink(id: string, silentSweeps: number) {

@@ -130,7 +130,9 @@ export class Host {
     while (this.exports.step(100) === 1);
   }
 
-  upgrade(module: Uint8Array): Host {
+  /** @param order - What a node would tell the program that leaves. */
+  upgrade(module: Uint8Array, order?: object): Host {
+    if (order !== undefined) this.#inbox.push(Buffer.from(`J${JSON.stringify([order])}`))
     this.#replies.length = 0
     this.exports.leave()
     return new Host(module, this)

@@ -163,6 +163,9 @@ describe('an instance of which a library keeps a part', async () => {
       export class Cache extends Map { #size; constructor({ size }) { super(); this.#size = size } get size() { return this.#size } }
       export class Sum { static digits = 0; value = 1; toString() { return this.value.toFixed(Sum.digits) } }
       export class Slow { get sum() { let sum = 0; for (let i = 0; i < 100_000; i++) sum += i; return sum } }
+      export class Loud { get sum() { console.log('read') } }
+      export const isNegative = (function () { function l(t) { return t < 0 } return [l] })()
+      export const duration = (function () { function l(t) { this.t = t } l.prototype.double = function () { return 2 * this.t }; return (t) => new l(t) })()
       export class Day { static MONDAY = new Day(1); constructor(number) { this.number = number } }`,
   }
   const build = (members = '', before = ''): Promise<Uint8Array> =>
@@ -189,7 +192,7 @@ describe('an instance of which a library keeps a part', async () => {
     const misreading = await replacing('cents')
     expect(() => after(plain, LINE, misreading)).toThrow('it has read a value of lines whose cents is missing')
     const { report } = after(plain, LINE, await build(`static acceptedChanges = ['lines']`))
-    expect(report?.warnings).toEqual([expect.stringContaining('acceptedChanges has let it pass')])
+    expect(report?.warnings).toEqual([expect.stringContaining('lines were not compared')])
   })
 
   test('is not changed by the comparison, and may depend on the clock or always throw', () => {
@@ -200,6 +203,19 @@ describe('an instance of which a library keeps a part', async () => {
   test('is refused if there are too many to compare, and not for lack of steps', () => {
     const many = 'this.all = Array.from({ length: 500 }, () => new lines.Slow())'
     expect(() => after(plain, many, plain)).toThrow(/one of too many to compare.*acceptedChanges/)
+  })
+
+  test('is not looked at by either program if the next accepts its library', async () => {
+    const host = new Host(plain)
+    host.call('run', 'this.value = new lines.Loud()')
+    const next = host.upgrade(await build(`static acceptedChanges = ['lines']`), { accepted: ['lines'] })
+    expect([host.logged, next.logged]).toEqual([[], []])
+    next.upgrade(plain)
+    expect(next.logged).toEqual(['read'])
+  })
+
+  test('keeps its class if a minifier has given a function the same name, as in the durations of dayjs', () => {
+    expect(after(plain, 'this.value = lines.duration(5)', plain).call('run', 'return this.value.double()')).toBe(10)
   })
 
   test('is not converted as a whole if its items have no end', () => {

@@ -113,6 +113,8 @@ const FEATURES = [
   'bridges',
   // It offers the import `crypto` to modules, and replays the records that have its results.
   'crypto-import',
+  // Its shards carry the variables of an object, and let it finish what the constructor of a missed release begins.
+  'set-ups-of-sleepers',
 ] as const
 
 /** Something that a node understands from some version on. */

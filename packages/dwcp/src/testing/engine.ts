@@ -70,6 +70,10 @@ export class Engine {
     return this.#exports.busy() > 0
   }
 
+  get memory(): ArrayBuffer {
+    return this.#exports.memory.buffer
+  }
+
   get sleeps(): boolean {
     return this.#sleepers !== undefined
   }

@@ -2,7 +2,7 @@
 import timers from 'node:timers/promises'
 import { disposable, SharedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
-import { type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/migration'
+import { findChangedVariables, type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/migration'
 import {
   decodeEffects,
   decodeLogLine,
@@ -183,8 +183,9 @@ export class TestHost {
   }
 
   #handOver(next: Engine, plan: MigrationPlan): UpgradeReport {
-    const left = this.#engine.leave(this.nowMs, plan.orders)
-    const entered = left.trap ? left : next.enter(this.nowMs, left.replies)
+    const news = findChangedVariables(this.#module, next.module, this.#engine.memory)
+    const left = this.#engine.leave(this.nowMs, [...news.orders, ...plan.orders])
+    const entered = left.trap ? left : next.enter(this.nowMs, [...news.parts, ...left.replies])
     const { report, obstacles = [] }: { report: UpgradeReport; obstacles?: string[] } = JSON.parse(String(entered.replies.at(-1) ?? '{}'))
     if (entered.trap !== undefined || obstacles.length > 0) {
       this.#engine.replay()

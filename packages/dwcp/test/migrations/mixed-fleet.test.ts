@@ -62,6 +62,24 @@ test.for([
   expect(await cart.look()).toEqual([700, 5])
 })
 
+test.for([false, true])('a static field of the last release is not lost unasked (sleeps: %s)', LONG, async (sleeps, { skip }) => {
+  skip(RELEASED === '')
+  const members = `static sleeps = ${sleeps}; static next = 1; count() { return this.constructor.next++ }`
+  const [released, today, lenient] = await Promise.all([
+    build(members, RELEASED),
+    build(members),
+    build(`${members}; static startsOver = ['default.next']`),
+  ])
+  const node = await openStage().node('a')
+  await node.run(released, { id: 'cart', durable: true })
+  const cart = node.program<{ count(): number }>('cart')
+  for (const next of [today, released]) await node.upgrade('cart', next)
+  await cart.count()
+  await expect(node.upgrade('cart', today)).rejects.toThrow(/changed in default.next: the running build, of DWCP 3.4.0/)
+  await node.upgrade('cart', lenient)
+  expect(await cart.count()).toBe(1)
+})
+
 test.skipIf(SIXTH_RELEASE === '')('a value of a library that 3.3.0 has left is refused if its JSON throws', LONG, async () => {
   const node = await openStage().node('a')
   await node.run(await build('', SIXTH_RELEASE, 'Interned'), { id: 'cart', durable: true })

@@ -3,6 +3,7 @@
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { IS_WHOLE, reservePort, SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { connectClient, formatAddress } from '../../src/index.ts'
@@ -14,6 +15,7 @@ import { drawRelease, FIRST, type Fields, moduleOf, type Release, runningListOf 
 interface Cart {
   change(fields: Fields): Promise<void>
   look(): Promise<Fields>
+  isAtRest(): Promise<boolean>
   order(): Promise<string[]>
 }
 
@@ -26,7 +28,7 @@ interface Host {
   restart(): Promise<unknown>
   /** Counts the lines in an object's log. Each attempt to carry it leaves one. */
   linesOf?(name: string): number
-  wait?(ms: number): Promise<void>
+  wait(ms: number): Promise<void>
   revert?(): Promise<unknown>
   /** @returns the function that brings the present state back. */
   save?(how: Exclude<Discard, 'revert'>): Promise<() => Promise<void>>
@@ -99,6 +101,7 @@ async function onNode(module: Uint8Array): Promise<Host> {
     object: (name) => node.program<Cart>('cart', name, { timeoutMs: 120_000 }),
     upgrade: (next) => node.upgrade('cart', next),
     restart: () => restart(),
+    wait: (ms) => sleep(ms),
     revert: () => node.operations.call('revert', { workload: 'cart' }),
     save: (how) => (how === 'disk' ? saveDisk() : saveBackup(how === 'backup in place')),
   }
@@ -128,9 +131,15 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
   const given = new Set<string>()
   let beforeUpgrade: (() => void) | undefined
 
+  /** Lets an object finish what its constructor has begun. */
+  async function rest(name: string): Promise<void> {
+    while (!(await host.object(name).isAtRest())) await host.wait(1)
+  }
+
   async function look(name: string, change?: Fields): Promise<void> {
     asleep.clear()
     if (host.linesOf !== undefined && host.linesOf(name) === linesAtLook.get(name)) asleep.add(name)
+    await rest(name)
     const shown = await host.object(name).look()
     expect(model.look(name, shown, change) ?? [shown], `${name} after ${steps.join('\n')}`).toEqual([shown])
     if (change !== undefined) await host.object(name).change(change)
@@ -154,8 +163,11 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
     const error = await host.upgrade(await moduleOf(next, sleeps)).then(() => undefined, Object)
     const reason = error?.code === 'ERR_WORKLOAD_TRAPPED' ? 'failed' : (error?.details?.reason ?? error?.message)
     expect(reason, `${steps.join('\n')}\n${error}`).toBe(refusal)
-    if (refusal === undefined) beforeUpgrade = undo
-    else if (pick([true, true, false])) await upgrade(advised(present, next, refusal, error.message))
+    if (refusal === undefined) {
+      beforeUpgrade = undo
+      await rest('')
+      await host.wait(2)
+    } else if (pick([true, true, false])) await upgrade(advised(present, next, refusal, error.message))
   }
 
   async function discard(how: Discard): Promise<void> {
@@ -171,7 +183,7 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
   }
 
   for (const name of FIRST_NAMES) await look(name)
-  for (const name of NAMES) await look(name, pick([{}, {}, { isOdd: true }, { line: 450 }]))
+  for (const name of NAMES) await look(name, pick([{}, { visits: 1, note: 'first' }, { isOdd: true }, { line: 450 }]))
   for (let step = 0; step < STEPS; step++) {
     const action = pick(ACTIONS)
     const other = pick(host.revert ? (['restart', ...DISCARDS] as const) : (['restart', 'wait'] as const))
@@ -179,9 +191,12 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
     if (action === 'release') await upgrade(drawRelease(random, model.present))
     else if (action === 'rollback') await upgrade(pick([model.history.at(-2), model.history.at(-2), pick(model.history)]))
     else if (action === 'change')
-      await look(pick([...NAMES, 'new']), pick([{ price: step }, { isOdd: true }, { isOdd: false }, { line: 450 }]))
+      await look(
+        pick([...NAMES, 'new']),
+        pick([{ price: step }, { isOdd: true }, { isOdd: false }, { line: 450 }, { visits: 2 + step, note: `at ${step}` }, { stashed: 1 }]),
+      )
     else if (other === 'restart') await host.restart()
-    else if (other === 'wait') await host.wait?.(pick([20, 60]))
+    else if (other === 'wait') await host.wait(pick([20, 60]))
     else await discard(other)
   }
   // These are seldom drawn, and few sequences run on a node.

@@ -20,12 +20,20 @@ export const changedIn = (had: readonly Listed[], has: readonly Listed[]): numbe
 const lacksWayDown = (had: readonly Listed[], has: readonly Listed[]): boolean =>
   had.slice(has.length).some(({ form }) => !FORMS[form].down)
 
+const marksOf = ({ begins }: Release): string[] => (begins === 'nothing' ? [] : [begins])
+
 /** @returns undefined if the object cannot be carried. */
 function carried(former: Fields, from: Release, to: Release): Fields | undefined {
   const had = runningListOf(from)
   const has = runningListOf(to)
   const fields = structuredClone(former)
   if (lacksWayDown(had, has) || ('line' in fields && !to.setsUp)) return undefined
+  const startsOver = [...from.startsOver, ...to.startsOver]
+  if ('stashed' in fields && !startsOver.includes('stashed')) return undefined
+  delete fields['stashed']
+  if (startsOver.includes('notes')) delete fields['note']
+  // What the previous constructor has scheduled too is not scheduled again.
+  if (to.begins !== 'schedule' || from.begins !== 'schedule') fields['marks'] = [...Object(fields['marks']), ...marksOf(to)]
   for (const key of from.transient) delete fields[key]
   const downs = had.slice(has.length).map(({ form }) => FORMS[form].down ?? '')
   try {
@@ -99,7 +107,11 @@ export class PlainModel {
 
   #outcomesOf(name: string): Plain[] {
     const last = this.history.length - 1
-    const made = { fields: { trail: [], price: 7, line1: 'one', line2: 'two', ...this.present.initial }, runs: last, offered: last }
+    const made = {
+      fields: { marks: marksOf(this.present), trail: [], price: 7, line1: 'one', line2: 'two', ...this.present.initial },
+      runs: last,
+      offered: last,
+    }
     let outcomes = [this.#objects.get(name) ?? made]
     for (let at = (outcomes[0]?.offered ?? last) + 1; at <= last; at++) outcomes = outcomes.flatMap((one) => this.#offer(one, at, name))
     return outcomes

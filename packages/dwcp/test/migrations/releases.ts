@@ -30,11 +30,26 @@ export interface Release {
   readonly hasUpgraded: boolean
   /** Whether its top level lets the library set its class up. */
   readonly setsUp: boolean
+  /** How its constructor adds a mark, after it has returned. */
+  readonly begins: (typeof BEGINNINGS)[number]
+  /** `notes` is a variable of the module, and `stashed` one of a closure. */
+  readonly startsOver: readonly string[]
   /** What a method returns, which is all that some releases differ in. */
   readonly answer: number
 }
 
-export const FIRST: Release = { list: undefined, initial: {}, transient: [], hasUpgraded: false, setsUp: true, answer: 0 }
+const BEGINNINGS = ['nothing', 'timer', 'schedule', 'call'] as const
+
+export const FIRST: Release = {
+  list: undefined,
+  initial: {},
+  transient: [],
+  hasUpgraded: false,
+  setsUp: true,
+  begins: 'nothing',
+  startsOver: ['stashed'],
+  answer: 0,
+}
 
 /** The forms that each migration may have. */
 const CHOICES = [
@@ -68,35 +83,61 @@ export function drawRelease(random: SeededRandom, present: Release): Release {
     () => ({ initial: { plan: pick(['legacy', 'trial']) }, transient: pick([[], [], ['plan']]) }),
     () => ({ initial: { plan: pick(['legacy', 'trial']) }, transient: [] }),
     () => ({ setsUp: !present.setsUp }),
+    () => ({ begins: pick(BEGINNINGS) }),
+    () => ({ begins: pick(BEGINNINGS) }),
+    () => ({ startsOver: pick([[], [], ['notes'], ['notes', 'stashed']]) }),
     () => ({ answer: 1 - present.answer }),
   ]
   const next = { ...present, ...pick(changes)() }
   // An object that fails next to the method `upgraded` stays behind for good, which sleepers/upgrade-model.scenario.test.ts covers.
-  return runningListOf(next).length === 0 ? { ...next, setsUp: true } : next
+  return runningListOf(next).length === 0 ? { ...next, setsUp: true, startsOver: [...new Set([...next.startsOver, 'stashed'])] } : next
 }
 
 export const runningListOf = ({ hasUpgraded, list = [] }: Release): readonly Listed[] => (hasUpgraded ? [] : list)
 
-export function sourceOf({ answer, hasUpgraded, initial, list, setsUp, transient }: Release, sleeps: boolean): string {
+export function sourceOf({ answer, begins, hasUpgraded, initial, list, setsUp, startsOver, transient }: Release, sleeps: boolean): string {
   const listed = list?.map(({ form, replaces }, at) => {
     const { up, down } = FORMS[form]
     return `${at + 1}: { up(f) { ${up} }, ${down ? `down(f) { ${down} },` : ''} ${replaces ? `replaces: ['${replaces.digest}']` : ''} }`
   })
-  return `import { effects } from '@dwcp/program'
+  const mark = `() => { this.marks.push('${begins}'); globalThis.open-- }`
+  const beginning = {
+    nothing: '',
+    timer: `globalThis.open++; setTimeout(${mark}, 1)`,
+    schedule: `schedule(this, '_mark', { afterMs: 1 })`,
+    call: `globalThis.open++; effects().charge().then(${mark})`,
+  }[begins]
+  return `import { effects, isUpgrading, schedule, schedules } from '@dwcp/program'
   import { Line } from 'lines'
   ${setsUp ? 'new Line(0)' : ''}
-  export default class {
+  globalThis.open = 0
+  const notes = new Map()
+  const stash = (() => { const stashed = {}; return (name, value) => (value === undefined ? stashed[name] : (stashed[name] = value)) })()
+  export default class Cart {
+    static #visits = {}
+    static startsOver = ${JSON.stringify(startsOver)}
     static sleeps = ${sleeps}
     static transient = ${JSON.stringify(transient)}
     ${listed ? `static migrations = { ${listed.join()} }` : ''}
-    trail = []; price = 7; line1 = 'one'; line2 = 'two'
+    #name; marks = []; trail = []; price = 7; line1 = 'one'; line2 = 'two'
     ${Object.entries(initial)
       .map(([key, value]) => `${key} = ${JSON.stringify(value)};`)
       .join('')}
     ${hasUpgraded ? `upgraded(former) { this.trail = [...former.trail, 'upgraded'] }` : ''}
-    constructor() { console.log('made') }
-    change({ line, ...fields }) { Object.assign(this, fields, line && { line: new Line(line) }) }
-    look() { return { ...this, ...(this.line && { line: this.line.cents }), answer: ${answer} } }
+    constructor(name) { console.log('made'); this.#name = name; isUpgrading(); ${beginning} }
+    ${begins === 'schedule' ? `_mark() { this.marks.push('schedule') }` : ''}
+    isAtRest() { return globalThis.open + schedules(this).length === 0 }
+    change({ line, note, stashed, visits, ...fields }) {
+      Object.assign(this, fields, line && { line: new Line(line) })
+      if (note) notes.set(this.#name, note)
+      if (stashed) stash(this.#name, stashed)
+      if (visits) Cart.#visits[this.#name] = visits
+    }
+    #variables() {
+      const all = { note: notes.get(this.#name), stashed: stash(this.#name), visits: Cart.#visits[this.#name] }
+      return Object.fromEntries(Object.entries(all).filter(([, value]) => value))
+    }
+    look() { return { ...this, ...this.#variables(), ...(this.line && { line: this.line.cents }), answer: ${answer} } }
     async order() { return [crypto.randomUUID(), await effects().charge()] }
   }`
 }

@@ -106,4 +106,5 @@ export default class Room {
     if (afterMs !== undefined) await new Promise((resolve) => setTimeout(resolve, afterMs))
     return this.items.length
   }
+  static startsOver: string[] = ['calls']
 }

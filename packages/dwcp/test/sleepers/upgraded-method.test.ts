@@ -22,6 +22,7 @@ const build = (sleeps: boolean, parent: string): Promise<Uint8Array> =>
     class Parent { ${parent} }
     export default class extends Parent {
       static sleeps = ${sleeps}
+      static startsOver = ['release']
       amount = 0
       pay(amount) { this.amount += amount }
       hold(isHeld) { this.waiter = isHeld ? () => {} : undefined }

@@ -9,6 +9,7 @@ import { keepContents } from './kept-contents.js'
 import { Lost, objectTo } from './lost.js'
 import { hasFileWith, hasLibraries } from './origins.js'
 import { nextSection } from './parts.js'
+import { noted } from './report.js'
 import {
   budgetOfViews,
   forgetMembers,
@@ -47,10 +48,12 @@ const isInstance = (value: unknown): value is object => isObject(value) && !(val
  *
  * @param indexes - Has all that was written.
  * @param weakLeaves - The indexes of the functions and built-in objects that are keys of a weak collection.
+ * @param accepted - The libraries whose values the next class does not compare.
  */
 export function sendViews(
   indexes: ReadonlyMap<object, number>,
   weakLeaves: readonly number[],
+  accepted: readonly string[],
   send: (part: readonly Entry[]) => void,
 ): void {
   if (!hasLibraries()) return
@@ -63,6 +66,7 @@ export function sendViews(
   for (const [value, index] of indexes) {
     if (!isInstance(value) || named.has(value)) continue
     const members = membersOf(value)
+    if (accepted.includes(members.library)) continue
     if (members !== last) names = namesOf(members)
     const views = hasSteps() ? viewsOf(value, names, indexes) : null
     part.push([index, members === last ? null : [members.library, names, members.late, members.hash], views])
@@ -87,15 +91,26 @@ export function compareViews(values: readonly unknown[], { acceptedChanges = [],
     return
   }
   const named = new Set<unknown>(objects.values())
-  const instances = values.filter((value): value is object => isInstance(value) && !named.has(value))
+  const accepted = staticList('acceptedChanges')
+  const uncompared = new Set<string>()
+  const instances = values.filter((value): value is object => {
+    if (!isInstance(value) || named.has(value)) return false
+    const { library } = membersOf(value)
+    if (accepted.includes(library)) uncompared.add(library)
+    return !uncompared.has(library)
+  })
   const restore = keepContents(instances, named)
-  const carried = new Set<object>(Object(values))
+  const carried = new Set<object>(instances.length > 0 ? Object(values) : [])
   const hasSteps = budgetOfViews()
   const objections: (() => void)[] = []
-  const objection = objectionsOf(staticList('acceptedChanges'), acceptedChanges)
+  const objection = objectionsOf(acceptedChanges)
   for (const { instance, naming, views } of hasViews ? written(values) : assumed(instances)) {
     if (!isObject(instance) || instance instanceof Lost) continue
     const [library, names, late, hash] = naming
+    if (accepted.includes(library)) {
+      uncompared.add(library)
+      continue
+    }
     if (views === null || !hasSteps()) {
       objections.push(() => objection(instance, library, UNCOMPARED, []))
       continue
@@ -110,6 +125,7 @@ export function compareViews(values: readonly unknown[], { acceptedChanges = [],
     const how = view === THROWS ? 'throws in the new program' : view === MISSING ? 'is missing in the new program' : DIFFERS
     objections.push(() => objection(instance, library, `whose ${first} ${how}`, differing))
   }
+  for (const library of uncompared) noted.warnings.add(`the values of ${library} were not compared, since acceptedChanges names it`)
   restore()
   forgetMembers()
   for (const object of objections) object()
@@ -142,12 +158,11 @@ function differs(before: string, now: string): boolean {
 }
 
 /**
- * Gives the function that refuses an instance unless a migration replaces it, or only warns if its library is among the `accepted`.
+ * Gives the function that refuses an instance unless a migration replaces it.
  *
- * @param acceptedBefore - Those of the former class. A rollback undoes a difference that it has accepted, but must break no value.
+ * @param acceptedBefore - The libraries that the former class has accepted. A rollback undoes their differences, but must break no value.
  */
 function objectionsOf(
-  accepted: readonly string[],
   acceptedBefore: readonly string[],
 ): (instance: object, library: string, how: string, names: readonly string[]) => void {
   const reasons = new Map<string, Parameters<typeof objectTo>[1]>()
@@ -155,7 +170,7 @@ function objectionsOf(
     const what = `a value of ${library} ${how}`
     const accept = `accept that with \`static acceptedChanges = ['${library}']\``
     const setUp = 'make one at the top level if the first sets its class up'
-    const isDoubt = accepted.includes(library) || (acceptedBefore.includes(library) && (how === UNCOMPARED || how.endsWith(DIFFERS)))
+    const isDoubt = acceptedBefore.includes(library) && (how === UNCOMPARED || how.endsWith(DIFFERS))
     const remedy = isDoubt ? 'acceptedChanges has let it pass' : `${how === UNCOMPARED ? '' : `${setUp}, `}${accept}, replace or `
     const reason = reasons.get(what) ?? { what, remedy, isDoubt }
     reasons.set(what, reason)

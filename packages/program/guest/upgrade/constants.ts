@@ -13,8 +13,8 @@ const constantsByPrototype = new Map<object | null, ReadonlyMap<unknown, string>
 /** The static field of a library's class that holds this instance of it. */
 export function constantOf(value: object): Constant | undefined {
   const key = constantsOf(Reflect.getPrototypeOf(value)).get(value)
-  const contents = key === undefined ? '' : textOf(value)
-  return key === undefined || contents.length > MAX_LENGTH ? undefined : [key, contents]
+  const contents = key === undefined ? undefined : contentsAsText(value)
+  return key === undefined || contents === undefined ? undefined : [key, contents]
 }
 
 /** The constants of a library's class, each with its key. */
@@ -32,8 +32,13 @@ export function constantsOf(prototype: object | null): ReadonlyMap<unknown, stri
 /** This program's constant for one that the former program has written. */
 export function resolveConstant(prototype: object, [key, contents]: Constant): object | undefined {
   const [value] = [...constantsOf(prototype)].find(([, name]) => name === key) ?? []
-  return isObject(value) && textOf(value) === contents ? value : undefined
+  return isObject(value) && contentsAsText(value) === contents ? value : undefined
 }
 
-const textOf = (value: object): string =>
-  JSON.stringify(contentsOf(value, {}).map((part) => (isObject(part) || typeof part === 'function' ? 0 : `${typeof part} ${String(part)}`)))
+/** Is undefined for a large value. */
+export function contentsAsText(value: object): string | undefined {
+  const parts = contentsOf(value, {})
+  if (parts.length > MAX_LENGTH) return undefined
+  const text = JSON.stringify(parts.map((part) => (isObject(part) || typeof part === 'function' ? 0 : `${typeof part} ${String(part)}`)))
+  return text.length > MAX_LENGTH ? undefined : text
+}

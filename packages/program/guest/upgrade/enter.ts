@@ -36,6 +36,7 @@ import { nextPart } from './parts.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
 import { countByMethod, noted, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
+import { expectVariables, takeVariables } from './variables-in.js'
 import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takePositions, takeSchedules } from './work.js'
 
 /** What the former program's `leave` wrote, as objects of this one. */
@@ -46,6 +47,8 @@ interface State {
   readonly values: readonly unknown[]
   readonly schedules: readonly Schedule[]
   readonly sessions: CarriedSessions | undefined
+  /** A value for each of the header's variables. */
+  readonly variables: readonly unknown[]
   /** The fields, other than those of the named objects, that hold the id of a timer which has ended. */
   readonly timerFields: readonly (readonly [Fields, Key])[]
   /** Whether an object differs from what its constructor made. It knows that only if a constructor has begun an effect. */
@@ -64,19 +67,22 @@ const NO_SHAPE: Shape = ['Object', '', []]
 
 /** Takes over what the former program's `leave` wrote, and replies with the report. */
 export function enter(): void {
-  const { envChange, header, tokens } = firstParts()
+  const { changes, envChange, header, tokens } = firstParts()
   if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
+  expectVariables(header, changes)
   if (!home.isOwn) takeEnv(header.env, envChange)
   if (envStatus.isUsed || home.isOwn) objectNamed(home.name)
   takeEffects(header)
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
-  const { formers, values, schedules, sessions, timerFields, hasChanged } = readState(header, tokens)
+  const { formers, values, schedules, sessions, variables, timerFields, hasChanged } = readState(header, tokens)
   takeSchedules(schedules, header)
   takePositions(header)
   if (sessions !== undefined) takeSessions(sessions)
+  let ofVariables: ReturnType<typeof takeVariables> = []
   try {
     for (const finish of whenFilled.splice(0)) finish()
     compareViews(values, header)
+    ofVariables = takeVariables(header, variables)
     if (isBehind(header)) migrateUp(formers, header)
     else for (const [name, former] of formers) takeOver(objectNamed(name), former)
   } catch (thrown) {
@@ -91,7 +97,8 @@ export function enter(): void {
   const session = { what: 'the session of a socket', remedy: 'upgrade when its client has left' }
   const schedule = { what: 'the target of a schedule', remedy: 'unschedule it before the upgrade' }
   const ofSessions = sessions?.sessions.map(({ target }) => [session, target] as const) ?? []
-  if (hasLost()) refuseLost([...objects, ...ofSessions, ...schedules.map(({ target }) => [schedule, Object(target)] as const)])
+  if (hasLost())
+    refuseLost([...objects, ...ofVariables, ...ofSessions, ...schedules.map(({ target }) => [schedule, Object(target)] as const)])
   checkSchedules()
   checkSetUp(header, hasChanged)
   const report: UpgradeReport = {
@@ -108,11 +115,11 @@ export function enter(): void {
 }
 
 /** Reads up to the part that begins with the header. */
-export function firstParts(): { readonly envChange: FirstPart['envChange']; readonly header: Header; readonly tokens: unknown[] } {
-  const first = nextPart()
-  const { envChange }: FirstPart = Object(first[0])
-  const tokens = envChange === undefined ? first : nextPart()
-  return { envChange, header: Object(tokens[0]), tokens }
+export function firstParts(): FirstPart & { readonly header: Header; readonly tokens: unknown[] } {
+  const told: FirstPart = {}
+  let tokens = nextPart()
+  for (; !('version' in Object(tokens[0])); tokens = nextPart()) Object.assign(told, tokens[0])
+  return { ...told, header: Object(tokens[0]), tokens }
 }
 
 /** The engine is slow, so the loops here are plain. */
@@ -189,6 +196,7 @@ function readState(header: Header, tokens: any[]): State {
   runAs(undefined)
   const schedules: readonly Schedule[] = header.hasSchedules ? Object(read()) : []
   const sessions: CarriedSessions | undefined = header.hasSessions ? Object(read()) : undefined
+  const variables: readonly unknown[] = header.version >= 5 ? Object(read()) : []
   const timerFields: [Fields, Key][] = []
   for (let index = 0; index < nodes.length; index++) {
     const plan = nodePlans[index]
@@ -213,6 +221,7 @@ function readState(header: Header, tokens: any[]): State {
     values: seen,
     schedules,
     sessions,
+    variables,
     timerFields,
     hasChanged: () => [...initial].some(([object, data]) => !areAlike(data, dataOf(object))),
   }

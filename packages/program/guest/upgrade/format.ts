@@ -1,14 +1,14 @@
 // What `leave` gives to `enter`. A program keeps the `leave` that it was built with, so `enter` must read every version of this.
 //
 // The state is one stream of tokens, cut into parts that are each a JSON list after the letter J. The letter + marks a piece of a part that
-// the next one continues. The stream is the header, the name and a value of each object, the schedules, and then the content of every node
-// in the order of their first mention. So no step recurses, no part is large, and what was shared stays shared.
+// the next one continues. The stream is the header, the name and a value of each object, the schedules, the sessions, the values of
+// the variables, and then the content of every node in the order of their first mention. So no step recurses, no part is large, and what was shared stays shared.
 //
 // A value is a string, a truth value or null as itself, or a number that says what follows. The numbers from NODE on mention a new node
 // of that shape. The content of a node is its length and items if it has any, and then the values of its shape's keys.
 //
 // Older programs ignore what they do not know. So a state has version 2 only if they would lose something by that,
-// version 3 only if it has sessions, and version 4 only if it has reached a migration.
+// version 3 only if it has sessions, version 4 only if it has reached a migration, and version 5 only if a variable has changed.
 import type { UpgradeWork } from '@dwcp/interface'
 import type { EnvChange } from '../../src/messages/env.js'
 import type { StoredEnv } from '../env.js'
@@ -17,8 +17,9 @@ import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
 import type { Constant } from './constants.js'
 import type { Origin } from './origins.js'
+import type { Change, Place, ToldChange } from './variable-paths.js'
 
-export const VERSION = 4
+export const VERSION = 5
 
 /** In an array, at its first hole: a count, and as many pairs of an index and a value, in place of the remaining items. */
 export const HOLES = -1
@@ -53,6 +54,8 @@ export interface ShapeDetails {
   readonly origin?: Origin | undefined
   /** The static field of a library's class that has held the one object of this shape. */
   readonly constant?: Constant | undefined
+  /** Where the top level has put the one object of this shape. */
+  readonly place?: Place | undefined
   /** Whether its objects were keys of a weak collection that the top level of the program had made. */
   readonly isWeakKey?: boolean | undefined
 }
@@ -88,6 +91,8 @@ export interface Header {
   readonly hasSchedules?: boolean
   /** Whether the sessions follow after that, as one value. */
   readonly hasSessions?: boolean
+  /** The variables that have changed. If this is there, a list with a value for each follows the sessions, unless the version is below 5. */
+  readonly variables?: readonly Change[] | undefined
   /** Whether the last part goes on with the views of all instances of libraries. Programs of 3.3.0 and before neither write nor read those. */
   readonly hasViews?: boolean
   /** The packages that the class names in its list of that name. */
@@ -96,9 +101,13 @@ export interface Header {
   readonly env?: StoredEnv | undefined
 }
 
-/** The node may put a part with this before those of the former program, so that the constructors find all of `env`. */
+/** The node may put parts with these before those of the former program, so that the constructors find all of `env`. */
 export interface FirstPart {
   readonly envChange?: EnvChange
+  /** The variables that have changed since the build. A former program that can write them gets this part itself, as an order. */
+  readonly changes?: readonly ToldChange[]
+  /** The libraries whose values the next class does not compare. */
+  readonly accepted?: readonly string[]
 }
 
 /** No export can have this name. */

@@ -28,7 +28,8 @@ import {
 import { EXTENDED, FUNCTION, LEAVES } from './leaves.js'
 import { migrateDown, shapeOfStored } from './migrated-fields.js'
 import { isKnown, isWeakKeyOfProgram, weakMapsOfProgram } from './origins.js'
-import { sendLastPart, sendPart } from './parts.js'
+import { readOrders, sendLastPart, sendPart } from './parts.js'
+import { leaveVariables } from './variables-out.js'
 import { describeWork, staticList } from './work.js'
 
 type Key = string | symbol
@@ -57,6 +58,8 @@ const LISTED_ITEMS = 250_000
 
 /** Writes the fields of all objects for the next program. The engine is slow, so the loops here are plain. */
 export function leave(): void {
+  const orders = readOrders()
+  const variables = leaveVariables(orders.changes)
   const families = new Map<unknown, Layouts>()
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
@@ -164,7 +167,9 @@ export function leave(): void {
   function layoutOf(value: Fields, family: Layouts, sealed?: unknown[]): Layout | undefined {
     const isWeakKey = mayBeWeakKeys && isWeakKeyOfProgram(value) ? true : undefined
     const constant = family.constants.has(value) ? constantOf(value) : undefined
-    const last = family.last?.isWeakKey === isWeakKey && constant === undefined ? family.last : undefined
+    const place = variables.places.size > 0 ? variables.places.get(value)?.() : undefined
+    const isOnlyOne = constant !== undefined || place !== undefined
+    const last = family.last?.isWeakKey === isWeakKey && !isOnlyOne ? family.last : undefined
     let own = Reflect.ownKeys(value)
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
     const shown = family.kind === 'Array' || own.length === 0 ? own.length : Object.keys(value).length
@@ -177,7 +182,7 @@ export function leave(): void {
     const hidden = shown === own.length ? [] : own.filter((key) => !Object.prototype.propertyIsEnumerable.call(value, key)).map(String)
     // The engine keeps the stack of an error behind a getter.
     const unlisted = family.kind === 'Error' && !own.includes('stack') ? ['stack'] : []
-    const signature = JSON.stringify([own, hidden, sealed, isWeakKey, constant])
+    const signature = JSON.stringify([own, hidden, sealed, isWeakKey, constant, place])
     family.last = family.layouts.get(signature)
     if (family.last !== undefined) return family.last
     const keys = [...own, ...unlisted, ...family.privateKeys].filter(
@@ -185,12 +190,12 @@ export function leave(): void {
     )
     const names = keys.map((key) => (typeof key === 'string' ? key : ([key.description ?? ''] as const)))
     const shadows = family.origin && own.filter((key) => key in Object(Reflect.getPrototypeOf(value))).map(String)
-    const details = { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin, constant, isWeakKey }
+    const details = { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin, constant, place, isWeakKey }
     const shape: Shape = [family.kind, family.name, names, details]
     tokens.push(SHAPE, shape)
     const layout: Layout = { token: NODE + shapes++, kind: family.kind, own, keys, shown, isWeakKey }
     family.layouts.set(signature, layout)
-    if (constant === undefined) family.last = layout
+    if (!isOnlyOne) family.last = layout
     return layout
   }
 
@@ -208,7 +213,7 @@ export function leave(): void {
   }
 
   endTrials()
-  const { migration, lowered } = migrateDown()
+  const { migration, lowered } = migrateDown(orders.lowerTo)
   // The shard cannot tell which of its held requests were this heap's.
   while (home.isOwn && dismissReader());
   const { incarnation, lastId } = numbering
@@ -216,7 +221,9 @@ export function leave(): void {
   const schedules = allSchedules()
   const sessions = sessionsToCarry()
   const hasSessions = sessions !== undefined
-  const version = migration > 0 ? VERSION : hasSessions ? 3 : schedules.length + work.calls.length + work.effects.length > 0 ? 2 : 1
+  const hasWork = schedules.length + work.calls.length + work.effects.length > 0
+  const hasValues = variables.changes.some(([how]) => how !== 'library')
+  const version = hasValues ? VERSION : migration > 0 ? 4 : hasSessions ? 3 : hasWork ? 2 : 1
   const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
   const acceptedChanges = staticList('acceptedChanges')
   const header: Header = {
@@ -228,6 +235,7 @@ export function leave(): void {
     timers,
     hasSchedules: schedules.length > 0,
     hasSessions,
+    ...(variables.changes.length > 0 && { variables: variables.changes }),
     hasViews: true,
     ...(acceptedChanges.length > 0 && { acceptedChanges }),
     work,
@@ -241,6 +249,7 @@ export function leave(): void {
   })
   if (header.hasSchedules) write(schedules)
   if (hasSessions) write(sessions)
+  if (hasValues) write(variables.values)
   for (let index = 0; index < nodes.length; index++) {
     const node = nodes[index]
     const layout = layouts[index]
@@ -264,5 +273,5 @@ export function leave(): void {
     for (let i = 0; i < keys.length; i++) write(node[keys[i] ?? ''])
   }
   if (tokens.length > 0) flush()
-  sendLastPart(held, (add) => sendViews(seen, weakLeaves, add))
+  sendLastPart(held, (add) => sendViews(seen, weakLeaves, orders.accepted ?? [], add))
 }

@@ -41,7 +41,7 @@ export function hasLost(): boolean {
 }
 
 /** What holds data beside the objects, and how to get rid of it. No field of the class leads to it, so `transient` cannot drop it. */
-type Holder = Reason
+type Holder = Reason & { readonly isVariable?: boolean }
 
 interface Step {
   readonly value: unknown
@@ -73,7 +73,7 @@ export function refuseLost(fieldsByObject: Iterable<readonly [string | Holder, F
     }
     if (reason !== undefined && !reason.isDoubt) {
       const { holder, keys } = pathOf(step)
-      const [field = ''] = keys
+      const [field = ''] = typeof holder !== 'string' && holder.isVariable ? [holder.what] : keys
       if (!found.has(field)) found.set(field, explain(holder, keys, reason))
       if (found.size === MOST_NAMED) break
     } else if (ArrayBuffer.isView(value)) {
@@ -107,6 +107,7 @@ function pathOf(last: Step): { holder: Step['key']; keys: string[] } {
 function explain(holder: Step['key'], keys: readonly string[], { what, remedy }: Reason): string {
   const path = `this${keys.join('')}`
   const fault = `is ${what}, which an upgrade cannot carry`
+  if (typeof holder !== 'string' && holder.isVariable) return `${holder.what}${keys.join('')} ${fault}; ${holder.remedy}`
   if (typeof holder !== 'string') return `${keys.length > 0 ? `${path} of ` : ''}${holder.what} ${fault}; ${remedy}${holder.remedy}`
   const place = holder === '' ? path : `${path} of the object ${JSON.stringify(holder)}`
   const drop = `delete it in a migration, or let it begin afresh with \`static transient = ['${keys[0]?.slice(1) ?? ''}']\``

@@ -1,11 +1,10 @@
 // The fields that migrations get, as one plain object for each named object: on the way up in `enter`, and on the way down in `leave`.
 import { areAlike, contentsOf } from '../contents.js'
-import { host, NEXT_PART } from '../host.js'
 import { type Fields, objectNamed, objects } from '../objects.js'
 import { assign, define, hasSetter, nameOfKey } from './fields.js'
 import { type Header, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
 import { migrate } from './migrate.js'
-import { migrations, newestMigration } from './migration-list.js'
+import { newestMigration } from './migration-list.js'
 import { type Plan, SHELLS, warnOfStrays } from './plans.js'
 import { noted } from './report.js'
 import { carryItems, distinctNames } from './take-over.js'
@@ -48,12 +47,11 @@ export function migrateUp(stored: ReadonlyMap<string, Fields>, { migration = 0 }
 }
 
 /** Runs the ways down, if the node has named a lower number. @returns the fields that each object leaves with then, and their number. */
-export function migrateDown(): { readonly migration: number; readonly lowered?: ReadonlyMap<string, Fields> } {
-  const order = migrations.size > 0 ? host(NEXT_PART) : undefined
-  if (order === undefined) return { migration: newestMigration() }
+export function migrateDown(to: number | undefined): { readonly migration: number; readonly lowered?: ReadonlyMap<string, Fields> } {
+  if (to === undefined) return { migration: newestMigration() }
   const lowered = new Map(Array.from(objects, ([name, object]) => [name, storedFieldsOf(object)]))
-  migrate(lowered, newestMigration(), Number(order))
-  return { migration: Number(order), lowered }
+  migrate(lowered, newestMigration(), to)
+  return { migration: to, lowered }
 }
 
 /** The shape with which `leave` writes such fields as those of a named object. */

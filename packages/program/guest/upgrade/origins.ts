@@ -165,10 +165,17 @@ export function referenceToClass(instance: object, prototype: object): Reference
   return referenceTo({ value: Object(Own), name, source: Object({ place: CALL, file: '' }) }, exported, instance)
 }
 
-/** The class or function of this program for one that the former program has written. */
-export function resolve([written, { name, place, file, label, onlyIn, isExported, hasWeakData }]: Reference): Class | undefined {
+/** The class or function of this program for one that the former program has written. @param hasInstances - Whether it is a class. */
+export function resolve(
+  [written, { name, place, file, label, onlyIn, isExported, hasWeakData }]: Reference,
+  hasInstances = false,
+): Class | undefined {
   const exported = classes.get(written) ?? classes.get(label)
   if (exported !== undefined) return exported
+  // A minifier gives one name to many functions of a file, as to the durations of dayjs. Such a name says that the file is unchanged.
+  const isOfSameFile = hasInstances && !hasWeakData && file !== '' && name.includes(' ')
+  const namesakes = isOfSameFile ? known.filter((one) => one.name === name && one.source.place === place && isClass(one.value)) : []
+  if (namesakes.length === 1) return namesakes[0]?.value
   const inPlace = onlyIn < ONLY_IN.file || hasWeakData ? [] : known.filter((one) => one.name === name && one.source.place === place)
   const inFile = inPlace.filter(({ source }) => source.file === file)
   // The files of a package may have other names in its next version.

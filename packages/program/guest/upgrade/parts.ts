@@ -1,6 +1,7 @@
 // Sends and receives the parts of a state. A node requires that the next program takes all of them, and one of 3.3.0 stops at the last
 // token that it needs. So the views continue the last part, where that program overlooks them. A piece of one space ends each section.
 import { ANSWER, host, NEXT_PART } from '../host.js'
+import type { FirstPart } from './format.js'
 
 /** A character takes at most three bytes. */
 const PIECE_LENGTH = 300_000
@@ -33,6 +34,14 @@ function sendText(text: string, lastLetter: 'J' | '+'): void {
     if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end--
     host(ANSWER, -1, (end < text.length ? '+' : lastLetter) + text.slice(start, end))
   }
+}
+
+/** What the node tells the program that leaves. The number is that of the migration to which its objects have to go down. */
+export function readOrders(): FirstPart & { readonly lowerTo?: number } {
+  const orders = {}
+  for (let order = host(NEXT_PART); order !== undefined; order = host(NEXT_PART))
+    Object.assign(orders, order.startsWith('J') ? JSON.parse(order.slice(1))[0] : { lowerTo: Number(order) })
+  return orders
 }
 
 export function nextPart(): unknown[] {

@@ -12,6 +12,7 @@ import { warnOfUnrun } from './migration-list.js'
 import { type Origin, remedyByExport, resolve, resolveBareName } from './origins.js'
 import { noted } from './report.js'
 import { distinctNames } from './take-over.js'
+import { objectAt } from './variables-in.js'
 
 /** How a value gets into its field. `put` is the quickest, and `assign` is for an object whose constructor has run. */
 export type Way = 'put' | 'assign' | 'setter' | 'define' | 'hide' | 'unlessLost'
@@ -65,8 +66,18 @@ export function warnOfStrays(strays: readonly string[]): void {
 }
 
 export function planOf(shape: Shape): Plan {
-  const plan = planOfClass(shape)
+  const plan = planOfOwn(shape) ?? planOfClass(shape)
   return shape[3]?.isWeakKey ? { ...plan, make: (plan.isLost ? asOwnWeakKey : asWeakKey)(plan.make) } : plan
+}
+
+/** An object that the top level had made becomes the one that the new top level has made in its place. */
+function planOfOwn([kind, name, keys, { origin, place } = {}]: Shape): Plan | undefined {
+  const own = place && objectAt(place)
+  if (own === undefined) return undefined
+  const plain = name === null ? null : Reflect.getPrototypeOf(SHELLS[kind]())
+  const prototype: unknown = origin === undefined ? plain : resolve([name ?? '', origin], true)?.prototype
+  if (Reflect.getPrototypeOf(own) !== prototype) return undefined
+  return { kind, make: () => Object(own), keys: keys.map(() => undefined), ways: [], isLost: true }
 }
 
 function planOfClass([
@@ -87,7 +98,7 @@ function planOfClass([
   if (name === null) return planFor(instanceMaker(kind, null))
   const BuiltIn = name === FEED ? Feed : ERRORS.find((one) => one.name === name)
   if (BuiltIn !== undefined && origin === undefined && !classes.has(name)) return planFor(instanceMaker(kind, BuiltIn.prototype))
-  const Class = origin === undefined ? resolveBareName(name) : resolve([name, origin])
+  const Class = origin === undefined ? resolveBareName(name) : resolve([name, origin], true)
   if (typeof Class !== 'function') return { ...planFor(() => loseInstance(name, origin, Class === 'several')), isLost: true }
   const { prototype } = Class
   const own = constant && resolveConstant(prototype, constant)

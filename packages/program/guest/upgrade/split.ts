@@ -93,11 +93,11 @@ function claim(owners: Map<Vertex, string>, vertex: Vertex, name: string): void 
   else if (vertex.form !== 'Env' && vertex.form !== 'StandIn' && vertex.form !== FUNCTION) tellShard(['shared', other, name])
 }
 
-function ownHeader({ env: _env, work, ...header }: Header, timerIds: readonly number[]): Header {
+function ownHeader({ env: _env, variables: _variables, work, ...header }: Header, timerIds: readonly number[]): Header {
   const signatures = work?.signaturesOfConstructors ?? []
   const ended = { timerIds, timers: [], calls: [], effects: [] }
   const ownWork = work && { ...work, ...ended, signaturesOfConstructors: signatures.length > MAX_SIGNATURES ? [] : signatures }
-  return { ...header, objects: 1, timers: 0, ...(ownWork && { work: ownWork }) }
+  return { ...header, version: Math.min(header.version, 4), objects: 1, timers: 0, ...(ownWork && { work: ownWork }) }
 }
 
 function tellLink(link: Value): void {

@@ -60,6 +60,8 @@ export function readGraph(header: Header, next: () => any): Graph {
   }
   const schedules = header.hasSchedules ? read() : undefined
   const sessions = header.hasSessions ? read() : undefined
+  // The variables start over, or `enter` would have refused.
+  if (header.version >= 5) read()
   for (const { form, content } of nodes) {
     if (typeof form === 'string') continue
     if (form[0] !== 'Object' && form[0] !== 'Error') readItems(content, form[0])

@@ -117,6 +117,9 @@ function firstItemsOf(iterator: Iterator<unknown>, all: { areEndless: boolean })
   return items
 }
 
+/** What a value shows as a whole, with the `toJSON` of each instance of a library in it. */
+export const shownBy = (value: unknown): string => textOf(value, { carried: new Set() }, 0)
+
 function textOf(value: unknown, walk: { readonly carried: Carried; seen?: Set<object> }, depth: number): string {
   if (typeof value === 'function') return 'function'
   if (!isObject(value)) return typeof value === 'string' ? `"${value}"` : `${(typeof value)[0]}${String(value)}`

@@ -155,6 +155,10 @@ export function methodsAtWork(upgradedMs: number): string[] {
   return [...new Set([...[...waiting].filter((call) => working.has(call)), ...earlier].map(methodOf))]
 }
 
+/** Whether a timer or a schedule may belong to what a constructor sets up. An interval or a loop does not. */
+export const hasTimerOfSetUp = (): boolean =>
+  [...timers.values()].some(({ everyMs, owner, step }) => everyMs === undefined && (owner === 'schedule' || step?.isWork === false))
+
 /** The methods whose work an upgrade to this class may end. */
 const interruptible = (): string[] => staticList('interruptible')
 

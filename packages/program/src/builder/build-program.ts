@@ -76,7 +76,13 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
   const lined = withLineTable(withDeclarations(code, bundled, await hiddenMembersOf(code, bundled)), map)
-  const { memory, sleeps, migrations } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
+  const { memory, sleeps, migrations, acceptedChanges } = await snapshot(engine, {
+    scripts,
+    name: basename(path),
+    ...lined,
+    maxHeapBytes,
+    maxSteps,
+  })
   const subtle = formerlyIgnoredIn(code)
   const syntax = sleeps || migrations?.length ? await readSyntax(code, map) : undefined
   const entry =
@@ -88,6 +94,7 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
     sleeps,
     importsCrypto: parts.includes('subtle'),
     subtle,
+    acceptedChanges,
     entry,
     // A list that is computed may be empty by mistake.
     hasEmptyList: migrations?.length === 0 && /\bmigrations"?\s*[=,]\s*\{\s*\}/.test(code),

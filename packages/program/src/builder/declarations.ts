@@ -12,6 +12,11 @@ const TOP_LEVEL = /^ {2}(?:var|class|(?:async )?function\*?) $/
 const COMMON_JS_IMPORT = /^ {2}var (import_[\w$]+) = __toESM\(require_[\w$]+\(\)(?:, 1)?\);$/
 const NAME = /^[\p{ID_Continue}$]+/u
 const PRIVATE_MEMBER = /^( +) {2}(?:(?:get|set|async) |\*)*#[\p{ID_Continue}$]+(?:;| = |\()/u
+/** What the bundler declares for its own ends. */
+const GENERATED = /^(import|require|init)_|_exports\d*$/
+/** The variables of a file that is evaluated at its first import are set then, which would overwrite carried values. */
+const LAZY_FILE = /^ {2}var init_[\w$]+ = __esm\(/
+const GLOBAL_OBJECT = `((all) => ({ name: 'globalThis', place: 'global', get: () => all, set() {} }))(globalThis)`
 const SERVE = '$dwcp.serve('
 
 /** Adds the statement that sets `declared` of guest/host.ts. No line moves, so the line table stays right. */
@@ -20,15 +25,21 @@ export function withDeclarations(code: string, { map, inputs, main }: Bundle, hi
   const files: (SourceFile & { renamed: Record<string, string> })[] = []
   const fileOfLine: number[] = []
   const imports: string[] = []
+  const lazyFiles = new Set<unknown>()
   for (const [index, text] of texts.entries()) {
     const path = FILE_COMMENT.exec(text)?.[1] ?? ''
     const content = inputs.get(path)
     if (content !== undefined) files.push({ line: index + 1, ...placeOf(path, main), ...traitsOf(content), renamed: {} })
     fileOfLine.push(files.length - 1)
+    if (LAZY_FILE.test(text)) lazyFiles.add(files.at(-1))
     const imported = COMMON_JS_IMPORT.exec(text)?.[1]
     if (imported !== undefined) imports.push(`typeof ${imported} === 'object' && ${imported}`)
   }
   const variables = new Map<string, string>()
+  const own = new Map<string, string>()
+  // Libraries put things of their own there, so it counts only if the user's code names it.
+  if (texts.some((text, index) => files[fileOfLine[index] ?? -1]?.file === '' && /\bglobalThis\b/.test(text)))
+    own.set('globalThis', GLOBAL_OBJECT)
   eachMapping(new TraceMap(map), ({ generatedLine: line, generatedColumn: column, name: original }) => {
     if (original === null && column > 18) return
     const text = texts[line - 1] ?? ''
@@ -36,11 +47,15 @@ export function withDeclarations(code: string, { map, inputs, main }: Bundle, hi
     const file = files[fileOfLine[line - 1] ?? -1]
     if (name === undefined || file === undefined) return
     const before = text.slice(Math.max(0, column - 20), column)
+    if (TOP_LEVEL.test(before) && file.file === '' && !lazyFiles.has(file) && !GENERATED.test(name)) {
+      const naming = `name: ${JSON.stringify(original ?? name)}, place: ${JSON.stringify(file.place)}`
+      own.set(name, `{ ${naming}, get: () => ${name}, set: ($dwcp) => { ${name} = $dwcp } }`)
+    }
     if (TOP_LEVEL.test(before)) variables.set(name, `[${name}, ${JSON.stringify(original ?? name)}, ${line}]`)
     else if (original !== null && (/\b(class|function) $/.test(before) || text.startsWith(' = ', column + name.length)))
       file.renamed[name] = original
   })
-  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))}, hidden: ${hidden} }`
+  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], own: [${[...own.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))}, hidden: ${hidden} }`
   const at = code.lastIndexOf(SERVE)
   return `${code.slice(0, at)}$dwcp.declared = ${declared}; ${code.slice(at)}`
 }

@@ -7,6 +7,8 @@ import type { Node, Syntax } from './syntax.js'
 const IMPLICIT = ['upgraded', 'then', 'toJSON', ...Object.getOwnPropertyNames(Object.prototype)]
 /** These lead from an object or a class to all its methods. */
 const REFLECTIVE = new Set(['prototype', ...Object.getOwnPropertyNames(Object.prototype)])
+/** What begins work that goes on after a constructor. An object that was awake has done that once for each release. */
+const BEGINS_WORK = /^(setTimeout|setInterval|schedule|fetch|program|effects)\d*$/
 
 /** The class that is exported as default. */
 interface Main {
@@ -20,12 +22,21 @@ interface Main {
 /**
  * @param mainFile - The bundler makes names from it, and it may change with each release.
  * @param runtime - All else that the module is made of.
+ * @returns undefined if that code may begin a timer, a schedule or an effect.
  */
-export function entryDigestOf(code: string, syntax: Syntax, mainFile: string, runtime: readonly (string | Uint8Array)[]): string {
+export function entryDigestOf(
+  code: string,
+  syntax: Syntax,
+  mainFile: string,
+  runtime: readonly (string | Uint8Array)[],
+): string | undefined {
   const hash = createHash('sha256')
   for (const part of runtime) hash.update(part).update('\0')
   const main = mainOf(syntax)
   const unreached = main && unreachedMethods(syntax, main)
+  const mayRun = (node: Node): boolean =>
+    !syntax.ancestorsOf(node).some((one) => one['init']?.object?.name === '$dwcp' || unreached?.includes(one))
+  if (syntax.nodes.some((node) => BEGINS_WORK.test(node['name'] ?? '') && mayRun(node))) return undefined
   if (main === undefined || unreached === undefined) return hash.update(code).digest('hex').slice(0, 32)
   const generated = (node: Node): boolean =>
     node.type === 'Identifier' && main.names.has(node['name']) && /_(default|exports)$/.test(node['name']) && syntax.isVariable(node)

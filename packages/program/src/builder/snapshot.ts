@@ -39,7 +39,12 @@ const WITHOUT_SOURCE_TEXT = 16
 export async function snapshot(
   engine: Uint8Array,
   options: SnapshotOptions,
-): Promise<{ readonly memory: Buffer; readonly sleeps: boolean; readonly migrations: readonly ListedMigration[] | null }> {
+): Promise<{
+  readonly memory: Buffer
+  readonly sleeps: boolean
+  readonly migrations: readonly ListedMigration[] | null
+  readonly acceptedChanges: readonly string[]
+}> {
   const random = seededRandom(1)
   const compute = cryptoFunction()
   const refused = (text: string): ProgramError => refusedIn(options.name, text)
@@ -170,9 +175,10 @@ export async function snapshot(
   ask('noteTried', call('qjs_new_string', place(tried), tried.length))
   const sleeps = ask('sleeps', shared) === 'true'
   const migrations = JSON.parse(ask('placesOfMigrations', shared))
+  const acceptedChanges = JSON.parse(ask('acceptedChanges', shared))
   call('qjs_run_gc')
   eraseFreeBlocks()
-  return { memory: memory().fill(0, SCRATCH_START, SCRATCH_END), sleeps, migrations }
+  return { memory: memory().fill(0, SCRATCH_START, SCRATCH_END), sleeps, migrations, acceptedChanges }
 }
 
 /** Puts the place first, as a compiler does. */

@@ -28,11 +28,13 @@ interface Description {
   readonly migrations: readonly ClassMigration[]
   /** The options of `crypto.subtle` that the code names and that older builds have ignored. */
   readonly subtle: readonly string[]
+  /** The class's list of that name. By it a node also knows a build that carries its variables. */
+  readonly acceptedChanges: readonly string[]
 }
 
 /** The engine with this memory as its data, with only the exports of a program, and with the sections that describe a class. */
 export function writeModule(engine: Uint8Array, memory: Buffer, description: Description): Uint8Array {
-  const { source, importsEnv, sleeps, entry, hasEmptyList = false, migrations, subtle } = description
+  const { source, importsEnv, sleeps, entry, hasEmptyList = false, migrations, subtle, acceptedChanges } = description
   const module = new ByteWriter().raw(engine.subarray(0, 8))
   const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
   const pages = memory.length / 65_536
@@ -45,7 +47,10 @@ export function writeModule(engine: Uint8Array, memory: Buffer, description: Des
     else if (id === EXPORTS) section(id, onlyExports(sleeps ? SLEEPER_EXPORTS : PROGRAM_EXPORTS, content, migrations.length > 0))
     else section(id, id === DATA ? segments(memory) : content)
   }
-  const described = { 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source, subtle, entry, hasEmptyList } }
+  const described = {
+    'dwcp.env': { isImported: importsEnv },
+    'dwcp.program': { format: 1, source, subtle, entry, hasEmptyList, acceptedChanges },
+  }
   for (const [name, content] of Object.entries({ ...(migrations.length > 0 && { 'dwcp.migrations': migrations }), ...described }))
     section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), Buffer.from(name + JSON.stringify(content))]))
   return module.finish()

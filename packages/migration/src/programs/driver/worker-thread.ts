@@ -19,6 +19,8 @@ import { keepSpare, takeSpare } from './spare-threads.js'
 import type { WasmRuntime } from './wasm-options.js'
 import { watchWorker } from './watch-worker.js'
 
+const SLOW_UPGRADE = '; a class with many values of a library saves most of that time if it names the library in static acceptedChanges'
+
 /** How the run of a workload on this node ended. */
 export type WorkloadEnd =
   /** The program has finished: its `step` returned 2. */
@@ -210,7 +212,8 @@ export class WorkerThread {
 
   /** @param limit - The name of the option that has the value `limitMs`. */
   endAsSilent(limitMs: number, limit: string): void {
-    const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${limitMs} ms (${limit})`)
+    const cause = limit === 'upgradeTimeoutMs' ? SLOW_UPGRADE : ''
+    const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${limitMs} ms (${limit})${cause}`)
     void this.terminate({ kind: 'failed', error })
   }
 

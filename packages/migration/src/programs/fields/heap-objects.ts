@@ -1,4 +1,4 @@
-import { CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from './engine-heap.js'
+import { CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from '../quickjs/engine-heap.js'
 import { feedOf } from './feed-events.js'
 import type { ExportedObject } from './line-writer.js'
 import {
@@ -24,7 +24,6 @@ import {
 } from './values.js'
 
 const IS_DENSE = 0x10
-const BUFFER = { length: 0, data: 12 } as const
 const DATA_VIEW = { buffer: 12, start: 16, length: 20, followsBuffer: 24 } as const
 /** A URL has its text as a string of libc++, which keeps a short one in place. */
 const URL_TEXT = { data: 8, length: 12, last: 16 } as const
@@ -163,11 +162,11 @@ export class HeapObjects {
         return this.#value(object + OBJECT.data)
       case 'ArrayBuffer':
       case 'SharedArrayBuffer':
-        return viewOf(kind, this.#bytesOf(object))
+        return viewOf(kind, heap.bufferOf(object))
       case 'DataView': {
         const start = heap.word(data + DATA_VIEW.start)
         const end = heap.word(data + DATA_VIEW.followsBuffer) & 255 ? undefined : start + heap.word(data + DATA_VIEW.length)
-        return viewOf(kind, this.#bytesOf(heap.word(data + DATA_VIEW.buffer)).subarray(start, end))
+        return viewOf(kind, heap.bufferOf(heap.word(data + DATA_VIEW.buffer)).subarray(start, end))
       }
       case 'RegExp': {
         const bits = Buffer.from(heap.string(heap.word(object + OBJECT.items)), 'latin1').readUInt16LE()
@@ -232,11 +231,6 @@ export class HeapObjects {
     ]
     // The stack is a field only after an upgrade has carried it.
     return { entries: new Map([...known, ...this.#fields(error)].filter(([key]) => key !== 'stack')) }
-  }
-
-  #bytesOf(buffer: number): Buffer {
-    const data = this.#heap.word(buffer + OBJECT.data)
-    return this.#heap.bytes(this.#heap.word(data + BUFFER.data), this.#heap.word(data + BUFFER.length))
   }
 
   #nameOf(object: number): string | undefined {

@@ -1,8 +1,7 @@
-import { writeData } from '../module/class-engine.js'
 import { moduleTraits } from '../module/class-module.js'
-import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { BLOCK_BYTES } from '../shard/paged-memory.js'
-import { EngineHeap, VALUE_BYTES } from './engine-heap.js'
+import { checkModule } from '../module/module-check.js'
+import { snapshotOf } from '../quickjs/changed-variables.js'
+import { blocksOf, EngineHeap, VALUE_BYTES } from '../quickjs/engine-heap.js'
 
 const MAX_MEMORY_BYTES = 2 ** 31
 /** Any module can claim to be a class, and its structures may have cycles. A real one takes about a hundredth of these reads. */
@@ -24,7 +23,7 @@ export const hasStaticField = (module: Uint8Array, name: string): boolean => has
 function hasMember(module: Uint8Array, name: string, holderOf: (heap: EngineHeap, Main: number) => number): boolean {
   if (moduleTraits(module).source === undefined) return false
   try {
-    const heap = snapshotOf(module)
+    const heap = heapOf(module)
     const classes = heap.object(heap.variables().get('classes'))
     const main = [...heap.keys(classes)].find((key) => heap.text(key) === 'default')
     if (main === undefined) return false
@@ -37,10 +36,7 @@ function hasMember(module: Uint8Array, name: string, holderOf: (heap: EngineHeap
   }
 }
 
-function snapshotOf(module: Uint8Array): EngineHeap {
-  const checked = checkModule(module, MAX_MEMORY_BYTES, { skipsCode: true })
-  const memory = Buffer.alloc(checked.initialPages * WASM_PAGE_BYTES)
-  writeData(checked, memory)
+function heapOf(module: Uint8Array): EngineHeap {
   let reads = 0
   class BoundedHeap extends EngineHeap {
     override word(address: number): number {
@@ -53,5 +49,5 @@ function snapshotOf(module: Uint8Array): EngineHeap {
       return super.string(string)
     }
   }
-  return new BoundedHeap((index) => memory.subarray(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES))
+  return new BoundedHeap(blocksOf(snapshotOf(checkModule(module, MAX_MEMORY_BYTES, { skipsCode: true }))))
 }

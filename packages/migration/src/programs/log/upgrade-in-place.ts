@@ -29,20 +29,16 @@ type NewBuild = UpgradeOptions & { readonly runtime: Runtime; readonly module: U
 
 /** On how many objects a new build is tried, and for how long. Calls wait for that of an upgrade, and not for that of a dry run. */
 const TRIALS = { upgrade: { objects: 16, ms: 50 }, dryRun: { objects: 1000, ms: 5000 } }
-const PRESENT_SETTINGS =
-  'a replica has an older version, so upgraded gets the settings of the time when each object is carried; keep them until all are'
 
 /** If it fails after the program was changed, the instance is retired. @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED` */
 export async function upgradeInPlace(
   instance: Instance,
   options: InPlaceParts & UpgradeOptions & { module: Uint8Array },
 ): Promise<UpgradeReport> {
-  const { checkpointer, disk, hasKeeperOfPresentSettings, hasKeeperWithoutSteps, hasOlderKeeper, isRepeated, keepFormer, log, revivals } =
-    options
+  const { checkpointer, disk, hasOlderKeeper, isRepeated, keepFormer, log, revivals } = options
   const given = await nextBuildOf(instance, options)
-  const keepers = { hasKeeperOfPresentSettings, hasKeeperWithoutSteps, hasOlderKeeper }
   // The state from before the first of these upgrades is found by the digest of the module.
-  const next = { ...given, ...keepers, ...(isRepeated && { isRepeated, module: instance.module }) }
+  const next = { ...given, hasOlderKeeper, ...(isRepeated && { isRepeated, module: instance.module }) }
   const converts = hasUpgradedMethod(next.module)
   // What the report says of a conversion must not depend on the load of the host.
   const limits = converts ? { ...TRIALS.upgrade, ms: TRIALS.dryRun.ms } : TRIALS.upgrade
@@ -58,7 +54,7 @@ export async function upgradeInPlace(
     await checkpointer.takeWithModule(instance)
     if (instance.failure !== null) await revivals.revive(instance, log.index, true)
     else if (wasRunning) await instance.thread.call('run', undefined)
-    return converts && hasKeeperOfPresentSettings ? { ...report, warnings: [...report.warnings, PRESENT_SETTINGS] } : report
+    return report
   } catch (error) {
     instance.isRetired = true
     throw error

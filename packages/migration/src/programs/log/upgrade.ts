@@ -9,6 +9,7 @@ import type { MigrationPlan } from '../module/class-migrations.js'
 import { drainNotice, importsEnv, moduleTraits } from '../module/class-module.js'
 import { checkFunction } from '../module/module-check.js'
 import { readModule } from '../module/module-layout.js'
+import { surveyFor } from '../quickjs/changed-variables.js'
 import type { LeftState } from '../worker/worker-protocol.js'
 import { encodeParts } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
@@ -99,7 +100,7 @@ async function carry(
   { firstPart, plan }: Handover,
 ): Promise<Pick<LeftState, 'refused'> & Pick<Successor, 'report'> & { readonly obstacles: readonly string[] }> {
   former.limit = next.limit = 'upgradeTimeoutMs'
-  const left = await former.thread.call('leave', plan.orders)
+  const left = await former.thread.call('leave', [plan.orders, surveyFor(former.module, next.module)])
   const parts = firstPart ? new ByteWriter().varint(firstPart.length).raw(firstPart).raw(left.parts).finish() : left.parts
   const { report, obstacles = [] } = readEntered(await next.thread.call('enter', { ...left, parts })) ?? {}
   const isLate = moduleTraits(next.module).sleeps && importsEnv(next.module) && hasUpgradedMethod(next.module)

@@ -144,5 +144,12 @@ export const hasEmptyList = (module: Uint8Array): boolean => describedBy(module)
 /** Whether 3.3.0 or a later version has built a class. An older build has no migrations, whatever its source says. */
 export const knowsMigrations = (module: Uint8Array): boolean => describedBy(module).includes('"subtle":')
 
+/** Whether a version after 3.4.0 has built a class, whose runtime takes the news of changed variables. */
+export const knowsVariables = (module: Uint8Array): boolean => describedBy(module).includes('"acceptedChanges":')
+
+/** The libraries that a class lists in `static acceptedChanges`. */
+export const acceptedChangesOf = (module: Uint8Array): string[] =>
+  /"acceptedChanges":\[(.*?)\]/.exec(describedBy(module))?.[1]?.match(/[^",]+/g) ?? []
+
 export const importsEnv = (module: Uint8Array): boolean =>
   /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env')))

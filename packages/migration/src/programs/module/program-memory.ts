@@ -3,6 +3,9 @@ import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import type { EngineMemory } from './engine-types.js'
 import { WASM_PAGE_BYTES } from './module-check.js'
 
+/** The unit in which a shard keeps its memory, and in which the heap of a class is read. */
+export const BLOCK_BYTES: number = 2 * PAGE_BYTES
+
 /** Finds the written pages. A memory that notes its writes itself needs no `backend`. */
 export type PageTracker = Pick<DirtyTracker, 'collect' | 'close'> & Partial<Pick<DirtyTracker, 'backend'>>
 

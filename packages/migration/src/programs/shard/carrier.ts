@@ -2,11 +2,12 @@ import { messageOf } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
 import { planStep } from '../module/class-migrations.js'
 import { NODE_REQUEST_BYTE } from '../module/class-module.js'
+import { newsOf, surveyFor } from '../quickjs/changed-variables.js'
 import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
 import { nodeRequest, type Objects } from './objects.js'
 import type { ObjectRecord } from './records.js'
-import { envFor } from './released-settings.js'
+import { envFor, releasesOf } from './released-settings.js'
 import type { ShardHost } from './shard-host.js'
 import type { ShardStore } from './shard-store.js'
 import { type Code, type Ground, groundOf, type Versions } from './versions.js'
@@ -22,6 +23,10 @@ export interface Target {
   readonly code: Code
   readonly ground: Ground
   readonly env: string | undefined
+  /** Whether the variables that have changed are looked for. By the rules of 3.4.0 they start over. */
+  readonly keepsVariables: boolean
+  /** The clock of the new constructor, if that is not the present time. */
+  readonly nowMs?: number | undefined
 }
 
 /** The heap that has taken over, and what both heaps have sent. */
@@ -67,34 +72,56 @@ export class Carrier {
   }
 
   /** @param earlier - Has the state, if the record's heap no longer has. @returns why it has failed, if it has. */
-  carry(record: ObjectRecord, { code, ground, env }: Target, run: Run, earlier?: Carried): Carried | string {
+  carry(record: ObjectRecord, { code, ground, env, keepsVariables, nowMs }: Target, run: Run, earlier?: Carried): Carried | string {
     const { objects, versions } = this.#parts
     const { awake } = objects
     const outcomes: Outcome[] = []
     let inbox: Uint8Array[] = []
     if (record.base === 0 && earlier === undefined) inbox = splitAtZeros(record.diff)
     else {
-      const orders = ordersFor(earlier?.module ?? versions.code(versions.versionOf(record.base)).module, code.module)
+      const module = earlier?.module ?? versions.code(versions.versionOf(record.base)).module
+      const orders = ordersFor(module, code.module)
       if (typeof orders === 'string') return orders
       const former = earlier?.heap ?? awake.load(record)
-      const left = run(former, this.#turn('leave', orders))
+      const snapshot = (): ArrayBuffer => (earlier?.ground ?? versions.ground(versions.versionOf(record.base))).image
+      const news = newsOf(keepsVariables ? surveyFor(module, code.module) : undefined, snapshot, former.memory)
+      const left = run(former, this.#turn('leave', [...news.orders, ...orders]))
       if (left.trap !== undefined) return left.trap
       awake.release(former, earlier?.ground ?? awake.groundOf(record))
-      inbox = repliesOf(left)
+      inbox = [...news.parts, ...repliesOf(left)]
       outcomes.push(left)
     }
     const heap = awake.borrow(ground, ground.layers)
-    const begun = this.#serve(heap, objects.beginning(record.name, code, env), run)
-    const entered = begun.trap === undefined ? run(heap, this.#turn('enter', inbox)) : begun
+    const runThen: Run = (one, turn) => run(one, { ...turn, nowMs: nowMs ?? turn.nowMs })
+    const begun = this.#serve(heap, objects.beginning(record.name, code, env), runThen)
+    const entered = begun.trap === undefined ? runThen(heap, this.#turn('enter', inbox)) : begun
     return entered.trap ?? { heap, module: code.module, ground, env, outcomes: [...outcomes, entered] }
   }
 
   /** Carries it to a version of the shard. */
-  carryTo(record: ObjectRecord, version: number, run: Run, earlier?: Carried): Carried | string {
+  carryTo(record: ObjectRecord, version: number, run: Run, earlier?: Carried, nowMs?: number): Carried | string {
     const { store, versions } = this.#parts
     if (!versions.has(version)) return NOT_KEPT
     const target = { code: versions.code(version), ground: versions.ground(version), env: envFor(store.state, version) }
-    return this.carry(record, target, run, earlier)
+    return this.carry(record, { ...target, nowMs, keepsVariables: releasesOf(store.state) !== undefined }, run, earlier)
+  }
+
+  /**
+   * Carries it to a version with the clock of that release, so that its timers are due when those of the other objects were. A
+   * constructor that begins an effect runs again with the present time, which whoever receives the effect may check.
+   */
+  carryLate(record: ObjectRecord, version: number, releasedMs: number | undefined): Carried | string {
+    const around = { ...this.#host, note: SILENCE.note }
+    if (releasedMs === undefined) return this.carryTo(record, version, runIn(around))
+    const lines: Parameters<Surroundings['log']>[0][] = []
+    const log: Surroundings['log'] = (line) => void lines.push(typeof line === 'string' ? line : Buffer.from(line))
+    const carried = this.carryTo(record, version, runIn({ ...around, log }), undefined, releasedMs)
+    if (typeof carried !== 'string' && carried.heap.isBusy) {
+      this.#parts.objects.awake.release(carried.heap, carried.ground)
+      return this.carryTo(record, version, runIn(around))
+    }
+    for (const line of lines) around.log(line)
+    return carried
   }
 
   /** @throws Error */

@@ -71,6 +71,10 @@ export class Heap {
     this.#memory = memory
   }
 
+  get memory(): ArrayBuffer {
+    return this.#memory.buffer
+  }
+
   /** The size of the instance's memory, which never shrinks. */
   get memoryBytes(): number {
     return this.#view().length

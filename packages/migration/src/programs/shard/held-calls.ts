@@ -2,6 +2,7 @@ import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
 import { chainStartOf, inOldestChain } from '../module/call-chain.js'
 import { isRefusal, nodeRequest, type Objects, readMessage, refusalAnswer } from './objects.js'
 import { type ObjectRecord, PRESENCE } from './records.js'
+import { GRACE_MS, type SetUps } from './set-ups.js'
 import type { ShardHost } from './shard-host.js'
 import { type HeldQueue, keyOf, type ShardStore, TABLE } from './shard-store.js'
 import type { Versions } from './versions.js'
@@ -10,12 +11,11 @@ interface HeldCallsParts {
   readonly store: ShardStore
   readonly versions: Versions
   readonly objects: Objects
+  readonly setUps: SetUps
   /** Carries out the order of a socket that has waited. */
   onOrder(this: void, object: number, order: never): void
 }
 
-/** So long an upgrade waits for the work under way of an object, as for that of a shared heap. No call is held back for longer. */
-export const GRACE_MS = 10_000
 /** An object that is still busy gets another such time this long after the upgrade, and again whenever that has doubled. */
 const RETRY_MS = 30_000
 /** Half of the requests that a program can hold by default, so that the other objects keep their room. */
@@ -48,10 +48,19 @@ export class HeldCalls {
     return [...(this.#parts.store.state.held?.values() ?? [])]
   }
 
+  get #isAnyBehind(): boolean {
+    const { offered, version } = this.#parts.store.state
+    return offered.size > Number(offered.has(version))
+  }
+
+  get #maySetUp(): boolean {
+    return this.#parts.setUps.areAwaited && this.#isAnyBehind
+  }
+
   /** When the present time of holding back has begun. It is undefined between two of them, and when no object is behind. */
   get #sinceMs(): number | undefined {
     const { store, versions } = this.#parts
-    if (!versions.isOrdered || store.state.offered.size === Number(store.state.offered.has(store.state.version))) return undefined
+    if (!versions.isOrdered || !this.#isAnyBehind) return undefined
     const ageMs = this.#host.now() - store.state.upgradedMs
     const startMs = ageMs < RETRY_MS ? 0 : RETRY_MS * 2 ** (31 - Math.clz32(ageMs / RETRY_MS))
     return ageMs < startMs + GRACE_MS ? store.state.upgradedMs + startMs : undefined
@@ -61,7 +70,8 @@ export class HeldCalls {
   holdCall(name: string, request: Buffer, ticket: number): boolean {
     const queue = this.#parts.store.state.held?.get(name)
     const sinceMs = this.#sinceMs
-    if ((queue === undefined && sinceMs === undefined) || !LETTERS.includes(request.toString('latin1', 0, 1))) return false
+    if ((queue === undefined && sinceMs === undefined && !this.#maySetUp) || !LETTERS.includes(request.toString('latin1', 0, 1)))
+      return false
     // The next piece of a response belongs to work under way.
     if (request[0] === PLAIN_CALL && request.includes(BODY_READ)) return false
     const chainMs = chainStartOf(request)
@@ -74,19 +84,22 @@ export class HeldCalls {
 
   /** @param beginsWork - An order that does not only waits behind others. @returns false if it has to be carried out now. */
   holdOrder({ id, name }: ObjectRecord, order: readonly unknown[], beginsWork: boolean): boolean {
-    const mayWait = this.#parts.store.state.held?.has(name) || (beginsWork && this.#sinceMs !== undefined)
+    const mayWait = this.#parts.store.state.held?.has(name) || (beginsWork && (this.#sinceMs !== undefined || this.#maySetUp))
     return mayWait && this.#add(name, 'others', [-1, id], Buffer.from(JSON.stringify(order)))
   }
 
   /** Gives the call that an object makes as it has to go out. While an upgrade waits for that object, nothing may hold it back. */
   outgoing(record: ObjectRecord, call: Uint8Array): Uint8Array {
-    return record.offered < this.#parts.store.state.version && this.#sinceMs !== undefined ? inOldestChain(call) : call
+    const { setUps, store } = this.#parts
+    const isAwaited = record.offered < store.state.version && (this.#sinceMs !== undefined || setUps.sinceMs(record) !== undefined)
+    return isAwaited ? inOldestChain(call) : call
   }
 
   /** Call this when an object may have ended its work, or was deleted. */
   review(record: ObjectRecord): void {
     const queue = this.#parts.store.state.held?.get(record.name)
-    if (queue !== undefined && queue.untilMs !== RELEASED && !this.#isAtWork(record)) queue.untilMs = RELEASED
+    if (queue === undefined || queue.untilMs === RELEASED) return
+    queue.untilMs = this.#setUpMs(record) ?? (this.#isAtWork(record) ? queue.untilMs : RELEASED)
   }
 
   /** Carries out one call of a queue that is due. @returns false if there was none. */
@@ -143,14 +156,25 @@ export class HeldCalls {
       return false
     }
     const known = state.held?.get(name)
-    const waits = known !== undefined || this.#isAtWork(objects.named(name))
+    const untilMs = known?.untilMs ?? this.#holdsUntilMs(objects.named(name))
     objects.awake.trim()
-    if (!waits) return false
-    const queue = known ?? { untilMs: (this.#sinceMs ?? 0) + GRACE_MS, others: [], ofClasses: [] }
+    if (untilMs === undefined) return false
+    const queue = known ?? { untilMs, others: [], ofClasses: [] }
     ;(state.held ??= new Map()).set(name, queue)
     queue[line].push(++state.lastNumber)
     store.setBlob(keyOf(TABLE.held, [state.lastNumber]), Buffer.concat([Buffer.from(`!${JSON.stringify(head)}\0`), body]))
     return true
+  }
+
+  /** Is undefined if a new call need not wait. Whether the object has a set-up to finish shows only when it has been carried. */
+  #holdsUntilMs(record: ObjectRecord | undefined): number | undefined {
+    const sinceMs = this.#sinceMs
+    if (record !== undefined && !record.isBusy && this.#maySetUp) this.#parts.objects.upgrade(record)
+    return this.#setUpMs(record) ?? (sinceMs !== undefined && this.#isAtWork(record) ? sinceMs + GRACE_MS : undefined)
+  }
+
+  #setUpMs(record: ObjectRecord | undefined): number | undefined {
+    return record?.presence === PRESENCE.kept ? this.#parts.setUps.untilMs(record) : undefined
   }
 
   /** Whether it is behind, and has work that can end by itself. A call that only waits for another call needs the new ones. */

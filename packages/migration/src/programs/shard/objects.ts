@@ -3,6 +3,7 @@ import { NODE_REQUEST_BYTE, trapNotice } from '../module/class-module.js'
 import { AwakeObjects } from './awake-objects.js'
 import type { Outcome, Surroundings, Turn } from './heap.js'
 import { type ObjectRecord, PRESENCE, Records } from './records.js'
+import { releasesOf } from './released-settings.js'
 import { failureAnswer, type ShardHost } from './shard-host.js'
 import type { ShardStore } from './shard-store.js'
 import type { Code, Versions } from './versions.js'
@@ -36,6 +37,8 @@ export interface Hooks {
   readonly listeners: Readonly<Record<string, Listener>>
   /** Offers an object the versions that it has not seen, unless its work under way stands against that. */
   upgrade(record: ObjectRecord): void
+  /** Whether it still finishes what the constructor of a missed release has begun. */
+  isSettingUp(record: ObjectRecord): boolean
 }
 
 /** The message of a refusal for lack of room. */
@@ -154,7 +157,8 @@ export class Objects {
     const refusal = (work.isOwed || work.isForced ? undefined : this.#pauseOf(record.name)) ?? this.#catchUp(record)
     const wasBusy = record.isBusy
     const result = refusal ?? this.#turn(record, work)
-    if (wasBusy) this.upgrade(record)
+    // A timer may have ended a set-up.
+    if (wasBusy || releasesOf(this.#store.state) !== undefined) this.upgrade(record)
     this.settle(record)
     return result
   }
@@ -245,12 +249,14 @@ export class Objects {
       return { message, retryMs: this.#host.now() + TRAP_WINDOW_MS }
     }
     if (record.rewinds < state.rewinds) this.#turn(record, { request: nodeRequest('rewind'), isForced: true })
-    if (record.envChanges < state.envChanges && this.#versions.code(this.#versions.versionOf(record.base)).importsEnv) {
+    // A set-up goes on with the settings of its release.
+    const envChanges = record.envChanges === 0 && this.#hooks.isSettingUp(record) ? 0 : state.envChanges
+    if (record.envChanges < envChanges && this.#versions.code(this.#versions.versionOf(record.base)).importsEnv) {
       const result = this.#turn(record, { request: `!["takeEnv",${state.env}]` })
       if (isRefusal(result)) return result
     }
     record.rewinds = state.rewinds
-    record.envChanges = state.envChanges
+    record.envChanges = envChanges
     return undefined
   }
 

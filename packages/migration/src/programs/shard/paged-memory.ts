@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
-import type { PageTracker, ProgramMemory } from '../module/program-memory.js'
+import { BLOCK_BYTES, type PageTracker, type ProgramMemory } from '../module/program-memory.js'
 
 /** Where a file has the pages with which a memory begins. */
 export interface ImageFile {
@@ -25,7 +25,6 @@ export interface PagingOptions {
   readonly check?: { readonly hash: Pick<Hash, 'hashPages'>; onDamage(error: Error): void } | undefined
 }
 
-export const BLOCK_BYTES: number = 2 * PAGE_BYTES
 const CACHE_BYTES = 16 << 20
 const HASH_BYTES = 16
 /** Where a block is that the cache lacks. */

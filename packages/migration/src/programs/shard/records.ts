@@ -86,8 +86,21 @@ export class Records {
   }
 
   /** The indexes must no longer have it. */
-  remove({ id }: ObjectRecord): void {
-    this.#store.setBlob(keyOf(TABLE.object, [id]))
+  remove(record: ObjectRecord): void {
+    this.#store.setBlob(keyOf(TABLE.object, [record.id]))
+    this.setSetUp(record, undefined)
+  }
+
+  /** When the object was carried to its version, if that has left it work to do. */
+  setUpOf({ id }: ObjectRecord): number | undefined {
+    const stored = this.#store.tree.get(keyOf(TABLE.setUp, [id]))
+    return stored && Number(stored.toString())
+  }
+
+  setSetUp(record: ObjectRecord, sinceMs: number | undefined): void {
+    const key = keyOf(TABLE.setUp, [record.id])
+    if (sinceMs !== undefined) this.#store.tree.set(key, Buffer.from(String(sinceMs)))
+    else if (this.setUpOf(record) !== undefined) this.#store.tree.delete(key)
   }
 
   setPresence(record: ObjectRecord, presence: number): void {

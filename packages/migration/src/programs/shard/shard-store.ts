@@ -6,6 +6,7 @@ import { MAX_ENTRY_BYTES, Tree } from './tree.js'
 
 /** The first byte of each key. Objects come last, so that new ones are appended. */
 export const TABLE = {
+  setUp: 0,
   state: 1,
   module: 2,
   base: 3,
@@ -78,6 +79,8 @@ interface Steps {
   readonly corrected: readonly (readonly [stop: number, migration: number])[]
   /** The versions to which a way down has led, each with its number. */
   readonly lowered: readonly (readonly [version: number, migration: number])[]
+  /** When each version was released. It is noted by an upgrade that follows the rules which came after 3.4.0. */
+  releases?: Map<number, number> | undefined
 }
 
 /** What is small and changes often. It is written to the tree only before a checkpoint. */

@@ -12,16 +12,16 @@ import { Effects } from './effects.js'
 import { HeldCalls } from './held-calls.js'
 import type { LaterRules } from './later-rules.js'
 import { Links } from './links.js'
-import { FULL, isRefusal, type Listener, nodeRequest, Objects, type Refusal, readMessage, refusalAnswer } from './objects.js'
+import { FULL, type Hooks, isRefusal, type Listener, nodeRequest, Objects, type Refusal, readMessage, refusalAnswer } from './objects.js'
 import type { PagedMemory } from './paged-memory.js'
 import { Readers } from './readers.js'
 import { PRESENCE } from './records.js'
 import { keepSettings } from './released-settings.js'
 import { mustResultWait } from './reserve.js'
+import { SetUps } from './set-ups.js'
 import { badRequest, failureAnswer, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
-import type { OldestKeeper } from './stops.js'
 import { untried } from './upgrade-trial.js'
 import { Upgrades } from './upgrades.js'
 import { type Code, Versions } from './versions.js'
@@ -32,12 +32,8 @@ export interface NextBuild {
   readonly maxMemoryBytes: number
   /** What the node would give the build before the state of a former one. */
   readonly firstPart: Uint8Array | undefined
-  /** Whether a node that may have to replay the log knows only the rules of 3.1.0 for upgrades. */
+  /** Whether a node that may have to replay the log knows only the rules of 3.4.0 for upgrades. */
   readonly hasOlderKeeper?: boolean | undefined
-  /** Whether such a node carries each object with the present settings, as 3.2.0 does. */
-  readonly hasKeeperOfPresentSettings?: boolean | undefined
-  /** Whether such a node has 3.3.0 or less, and so cannot let one object pass a version that another leaves out. */
-  readonly hasKeeperWithoutSteps?: boolean | undefined
   /** Whether it is the present build. The objects that have it already are then not carried again. */
   readonly isRepeated?: boolean | undefined
 }
@@ -89,7 +85,13 @@ export class Shard {
       session: ({ id }, values) => this.#links.setSession(id, values),
       notice: (_, values) => this.#links.notify(values),
     }
-    const objects: Objects = new Objects(host, { store, versions, hooks: { listeners, upgrade: (one) => this.#upgrades.catchUp(one) } })
+    const hooks: Hooks = {
+      listeners,
+      upgrade: (one) => this.#upgrades.catchUp(one),
+      isSettingUp: (one) => setUps.untilMs(one) !== undefined,
+    }
+    const objects: Objects = new Objects(host, { store, versions, hooks })
+    const setUps: SetUps = new SetUps(host, { store, versions, objects })
     this.#host = host
     this.#memory = memory
     this.#store = store
@@ -97,9 +99,9 @@ export class Shard {
     this.#objects = objects
     this.#effects = new Effects(host, store, objects)
     this.#readers = new Readers(host, store, objects)
-    this.#held = new HeldCalls(host, { store, versions, objects, onOrder: (object, order) => this.#links.send(object, order) })
+    this.#held = new HeldCalls(host, { store, versions, objects, setUps, onOrder: (object, order) => this.#links.send(object, order) })
     this.#links = new Links(host, store, objects, this.#held)
-    this.#upgrades = new Upgrades(host, { store, versions, objects, held: this.#held, onCarried: (id) => this.#readers.wake(id) })
+    this.#upgrades = new Upgrades(host, { store, versions, objects, setUps, held: this.#held, onCarried: (id) => this.#readers.wake(id) })
   }
 
   get lacksEnv(): boolean {
@@ -178,7 +180,7 @@ export class Shard {
     const memory = this.#memory
     const plan = planMigrations(this.#versions.current.module, next.module)
     this.#versions.requireMigrations(next.module)
-    const neededBytes = 2 * this.#versions.current.module.length - (next.hasOlderKeeper ? 0 : this.#versions.spareBytes)
+    const neededBytes = 2 * this.#versions.current.module.length - this.#versions.spareBytes
     const lacksRoom = !next.isRepeated && this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes
     // Former versions are given up only once the last upgrade has reached all objects.
     const waiting = lacksRoom && state.sweep !== undefined ? 'wait until the last upgrade has ended, ' : ''
@@ -190,23 +192,22 @@ export class Shard {
       : []
     const { answer, env } = this.#upgrades.changeEnv(code, envChange)
     if (answer[0] === 'E'.charCodeAt(0)) throw new Error(JSON.parse(answer.toString('utf8', 1)).message)
-    const oldestKeeper = oldestKeeperOf(next)
+    const { hasOlderKeeper = false } = next
     const report = next.isRepeated
       ? untried(state.objects)
-      : { ...this.#upgrades.rehearse({ code, env, oldestKeeper }, limits), ...plan.report }
+      : { ...this.#upgrades.rehearse({ code, env, hasOlderKeeper }, limits), ...plan.report }
     const commit = (): void => {
       memory.maxBytes = next.maxMemoryBytes
-      const mayKeep = !next.hasKeeperOfPresentSettings
       // The present version may have come from a shared heap, or from an older node.
-      if (mayKeep && !state.releasedSettings?.has(state.version)) keepSettings(state)
+      if (!state.releasedSettings?.has(state.version)) keepSettings(state)
       // The env may have changed since the trial.
       this.#setEnv(this.#upgrades.changeEnv(code, envChange).env)
       if (next.isRepeated) {
         this.#versions.reload()
         this.#upgrades.retry()
-      } else this.#upgrades.begin({ code, env: state.env, oldestKeeper })
+      } else this.#upgrades.begin({ code, env: state.env, hasOlderKeeper })
       // Other settings may be the cure for the objects that could not be carried.
-      if (mayKeep && (!next.isRepeated || state.notUpgraded > 0)) keepSettings(state)
+      if (!next.isRepeated || state.notUpgraded > 0) keepSettings(state)
       state.traps.clear()
       this.save()
     }
@@ -309,11 +310,6 @@ export class Shard {
     const hasUnlinked = this.#links.work()
     return this.#held.work() || atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
   }
-}
-
-function oldestKeeperOf({ hasKeeperOfPresentSettings, hasKeeperWithoutSteps, hasOlderKeeper }: NextBuild): OldestKeeper {
-  if (hasOlderKeeper) return '3.1'
-  return hasKeeperOfPresentSettings ? '3.2' : hasKeeperWithoutSteps ? '3.3' : 'present'
 }
 
 /** The name with which a request begins, if that is quick to tell and the request is for that object. */

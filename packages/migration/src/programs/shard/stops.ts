@@ -2,10 +2,8 @@
 // Each version is a stop, unless the two builds prove that the next one does the same to any object.
 import { corrects, isSameMigration, migrationsOf, numberOf } from '../module/class-migrations.js'
 import { entryDigestOf } from '../module/class-module.js'
+import { releasesOf } from './released-settings.js'
 import type { ShardState } from './shard-store.js'
-
-/** The oldest version whose nodes may have to replay the shard's log. A shard follows only the rules that they know. */
-export type OldestKeeper = '3.1' | '3.2' | '3.3' | 'present'
 
 /** A class that is about to replace the present one. */
 export interface Successor {
@@ -13,7 +11,8 @@ export interface Successor {
   readonly converts: boolean
   /** Whether its constructors would see the settings that those of the present class see. */
   readonly hasSameSettings: boolean
-  readonly oldestKeeper: OldestKeeper
+  /** Whether a node of 3.4.0 may have to replay the shard's log. A shard follows only the rules that such a node knows. */
+  readonly hasOlderKeeper: boolean
 }
 
 /** The versions that objects have to pass. */
@@ -32,14 +31,13 @@ export interface Position {
  * The route when an upgrade has begun.
  *
  * @param moduleOf - Gives the module of a version, if the shard has it.
- * @returns also whether some object will miss a step, since a keeper knows no better, and whether one will run a later migration
- *   without the releases that had a faulty one.
+ * @returns also whether some object will run a later migration without the releases that had a faulty one.
  */
 export function routeAfter(
   state: ShardState,
   next: Successor,
   moduleOf: (version: number) => Uint8Array,
-): Route & { readonly isIncomplete: boolean; readonly skipsFaulty: boolean } {
+): Route & { readonly skipsFaulty: boolean } {
   const { converts, optionalStops = [], steps, stops, version } = state
   const present = moduleOf(version)
   const from = numberOf(present)
@@ -47,22 +45,20 @@ export function routeAfter(
   const digest = entryDigestOf(present)
   const isRequired = converts || (next.converts && from + to === 0)
   const isOptional = !isRequired && !(digest !== undefined && digest === entryDigestOf(next.module) && next.hasSameSettings)
-  const knowsOptional = next.oldestKeeper === '3.3' || next.oldestKeeper === 'present'
-  const knowsSteps = next.oldestKeeper === 'present'
   // A listed object is not offered these again, and must not fill the shard with their modules.
   const passed = state.hasLackedRoom ? 0 : Math.min(...state.offered.keys())
-  const all = [...optionalStops.filter((stop) => stop > passed), ...(isOptional && knowsOptional ? [version] : [])]
-  const corrected = correctedStops(all, next.module, moduleOf, new Map(steps?.corrected))
-  const optional = knowsSteps ? all : all.filter((stop) => !corrected.has(stop))
+  const optional = [...optionalStops.filter((stop) => stop > passed), ...(isOptional ? [version] : [])]
+  const corrected = correctedStops(optional, next.module, moduleOf, new Map(steps?.corrected))
   const required = [...stops.filter((stop) => !optionalStops.includes(stop)), ...(isRequired ? [version] : [])]
   const oldest = Math.min(...state.offered.keys(), ...Array.from(state.bases.values(), (base) => base.version))
   const lowered = (steps?.lowered ?? []).filter(([one]) => one > oldest)
   if (to < from) lowered.push([version + 1, to])
+  const known = releasesOf(state) ?? (state.upgradedMs > 0 ? [[version, state.upgradedMs] as const] : [])
+  const releases = next.hasOlderKeeper ? undefined : new Map([...known].filter(([one]) => one >= Math.min(passed, version)))
   return {
     stops: [...required, ...optional].toSorted((one, other) => one - other),
     optionalStops: optional.length > 0 ? optional : undefined,
-    steps: knowsSteps ? { version: version + 1, corrected: [...corrected], lowered } : undefined,
-    isIncomplete: (isOptional && !knowsOptional && oldest < version) || all.some((stop) => stop > oldest && !optional.includes(stop)),
+    steps: { version: version + 1, corrected: [...corrected], lowered, releases },
     skipsFaulty: [...corrected].some(([stop, number]) => stop > oldest && number < to),
   }
 }

@@ -1,6 +1,6 @@
 // One node of a B+ tree, in one block. It has a flag for inner nodes (u16), the number of entries (u16) and the entries in their order.
 // From its end backwards it has where each entry ends (u16). An entry is the length of its key (u16), the key and the value.
-import { BLOCK_BYTES } from './paged-memory.js'
+import { BLOCK_BYTES } from '../module/program-memory.js'
 
 const HEAD_BYTES = 4
 /** What a node has room for, and what each entry takes beside its key and its value. */

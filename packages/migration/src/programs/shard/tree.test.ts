@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { seededRandom } from '@dwcp/base'
 import { expect, onTestFinished, test } from 'vitest'
 import { PAGE_BYTES, pageRange } from '../../engine/pages/page-lists.ts'
+import { BLOCK_BYTES } from '../module/program-memory.ts'
 import { applyDiff, commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.ts'
 import { LaterRules } from './later-rules.ts'
-import { BLOCK_BYTES, PagedMemory } from './paged-memory.ts'
+import { PagedMemory } from './paged-memory.ts'
 import { keyOf, ShardStore, textIn } from './shard-store.ts'
 
 const bytesOf = (memory: PagedMemory): Buffer =>

@@ -1,4 +1,5 @@
-import { BLOCK_BYTES, type PagedMemory } from './paged-memory.js'
+import { BLOCK_BYTES } from '../module/program-memory.js'
+import type { PagedMemory } from './paged-memory.js'
 import {
   bytesOfEntry,
   childAt,

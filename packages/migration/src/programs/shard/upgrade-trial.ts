@@ -21,7 +21,6 @@ interface Trial extends CarrierParts {
   readonly target: Target
   readonly route: ReturnType<typeof routeAfter>
   readonly upgradesFrom: readonly string[]
-  readonly isOrdered: boolean
 }
 
 /** A trial takes at least so many named objects. */
@@ -31,10 +30,9 @@ const DECIDING_OBJECTS = 16
 const MAX_NAMES = 100
 const MAX_WARNED_OBJECTS = 10
 const OLDER_KEEPER =
-  'a replica has an older version, so busy objects hold no calls back, and one that cannot be carried may skip a method upgraded later'
+  'a replica has DWCP 3.4.0, so variables of the module and static fields start over, and objects that sleep do not wait for what a missed constructor begins'
 const SKIPS_FAULTY =
   'objects that have not passed a corrected migration leave out the releases with the faulty one, so later migrations must not count on the fields that those have added'
-const INCOMPLETE = 'a replica has an older version, so the objects that have not taken the last upgrade yet may leave it out'
 
 /**
  * Carries copies of the main object and of the first others, and changes nothing. All objects must be saved.
@@ -75,8 +73,7 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
   const counts = { objects: store.state.objects, tried: reports.length + failures.length, notCarried: failures.length }
   const warnings = failures.slice(0, MAX_WARNED_OBJECTS)
   if (busy > 0) warnings.push(`${busy} of the objects that were looked at have work under way, and keep their code until that has ended`)
-  if (!trial.isOrdered) warnings.push(OLDER_KEEPER)
-  if (trial.route.isIncomplete) warnings.push(INCOMPLETE)
+  if (!trial.target.keepsVariables) warnings.push(OLDER_KEEPER)
   if (trial.route.skipsFaulty) warnings.push(SKIPS_FAULTY)
   return { ...counts, ...joinReports(reports, warnings) }
 }
@@ -84,14 +81,18 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
 /** The report of an upgrade that has tried no object. */
 export const untried = (objects: number): UpgradeReport => ({ objects, tried: 0, notCarried: 0, ...joinReports([], []) })
 
-/** Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed. */
-function attemptsOf(trial: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string {
-  const { carrier, isOrdered, objects, route, store, target, upgradesFrom, versions } = trial
+/**
+ * Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed.
+ * A copy cannot finish what the constructor of a missed release begins, so a failure after that says nothing.
+ */
+function attemptsOf(trial: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string | undefined {
+  const { carrier, objects, route, store, target, upgradesFrom, versions } = trial
+  let hasSetUp = false
   const inOrder = (record: ObjectRecord, run: Run, failed: readonly number[] = []): Carried | string => {
     const rest = { ...route, stops: route.stops.filter((stop) => !failed.includes(stop)) }
-    let position = versions.positionOf(record, isOrdered)
+    let position = versions.positionOf(record, true)
     let from = versions.versionOf(record.base)
-    let carried: Carried | string | undefined = isOrdered ? versions.gapBefore(record) : undefined
+    let carried: Carried | string | undefined = versions.gapBefore(record)
     const whyNotTo = (version: number, module: Uint8Array): string | undefined =>
       from === 0 ? undefined : missedWayDown(route, { version: from, module: versions.code(from).module }, { version, module })
     for (let stop = nextStop(rest, position); stop !== undefined && typeof carried !== 'string'; stop = nextStop(rest, position)) {
@@ -101,17 +102,19 @@ function attemptsOf(trial: Trial): (record: ObjectRecord, run: Run) => UpgradeRe
       const mayLeaveOut = route.optionalStops?.includes(stop) && (versions.has(stop) || route.steps === undefined)
       if (typeof step === 'string' && mayLeaveOut) return inOrder(record, run, [...failed, stop])
       if (typeof step !== 'string') position = { ...position, version: (from = stop), migration: () => numberOf(step.module) }
+      hasSetUp ||= target.keepsVariables && typeof step !== 'string' && (step.heap.isBusy || step.heap.wakeMs < record.wakeMs)
       carried = step
     }
     if (typeof carried !== 'string')
       return whyNotTo(store.state.version + 1, target.code.module) ?? carrier.carry(record, target, run, carried)
-    if (!isOrdered || upgradesFrom.includes(versions.buildOf(record))) return carrier.carry(record, target, run)
+    if (upgradesFrom.includes(versions.buildOf(record))) return carrier.carry(record, target, run)
     return versions.withWayOut(record, carried)
   }
   return (record, run) => {
+    hasSetUp = false
     const isDirect = versions.hasFailed(record) && upgradesFrom.includes(versions.buildOf(record))
     const carried = isDirect ? carrier.carry(record, target, run) : inOrder(record, run)
-    if (typeof carried === 'string') return carried
+    if (typeof carried === 'string') return hasSetUp && record.name !== '' ? undefined : carried
     objects.awake.release(carried.heap, carried.ground)
     // Its work under way ends before it is carried.
     return { ...reportOf(carried), ...(record.isBusy && { endedTimers: [], endedCalls: [], unawaitedEffects: [] }) }

@@ -1,18 +1,19 @@
 import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
-import { SILENCE } from './awake-objects.js'
-import { type Carried, Carrier, type CarrierParts, NOT_KEPT, nameOf, reportOf, runIn } from './carrier.js'
-import { GRACE_MS, type HeldCalls } from './held-calls.js'
+import { type Carried, Carrier, type CarrierParts, NOT_KEPT, nameOf, reportOf } from './carrier.js'
+import type { HeldCalls } from './held-calls.js'
 import { nodeRequest } from './objects.js'
 import { type ObjectRecord, PRESENCE } from './records.js'
-import { settingsIn } from './released-settings.js'
+import { releasesOf, settingsIn, withdrawnSince } from './released-settings.js'
+import { GRACE_MS, type SetUps } from './set-ups.js'
 import type { ShardHost } from './shard-host.js'
 import { keyOf, TABLE, textIn } from './shard-store.js'
-import type { OldestKeeper, Successor } from './stops.js'
+import type { Successor } from './stops.js'
 import { rehearse, type TrialLimits } from './upgrade-trial.js'
 import { type Code, groundOf } from './versions.js'
 
 interface UpgradesParts extends CarrierParts {
   readonly held: HeldCalls
+  readonly setUps: SetUps
   /** Is called when an object has got another heap. */
   onCarried(id: number): void
 }
@@ -21,7 +22,7 @@ interface UpgradesParts extends CarrierParts {
 interface NextCode {
   readonly code: Code
   readonly env: string | undefined
-  readonly oldestKeeper: OldestKeeper
+  readonly hasOlderKeeper: boolean
 }
 
 /** After the sweep has carried an object, it rests this many times as long, so that the shard has most of its time for calls. */
@@ -31,6 +32,7 @@ const MAX_REST_MS = 5000
 /** How many objects that need nothing the sweep passes at a time. */
 const SWEEP_BATCH = 256
 const FULL = 'its shard has no room for that; delete objects or give the workload more memory, and upgrade again'
+const SECRET_IS_GONE = 'a release that it has missed lacks a deleted secret'
 
 /** Carries each object by itself to the present build: at its next turn with nothing under way, or when the sweep comes to it. */
 export class Upgrades {
@@ -46,21 +48,21 @@ export class Upgrades {
 
   /** Offers an object the versions that it has not seen, in their order. */
   catchUp(record: ObjectRecord): void {
-    const { held, store, versions, objects } = this.#parts
-    // The versions for which the shard had no room were not the object's fault, so it is offered them again.
-    if (record.offered < store.state.version && this.#isForLackOfRoom(objects.records.whyNotUpgraded(record))) {
+    const { held, setUps, store, versions, objects } = this.#parts
+    // The versions for which the shard had no room or no secret were not the object's fault, so it is offered them again.
+    if (record.offered < store.state.version && this.#isBlameless(objects.records.whyNotUpgraded(record))) {
       this.#offer(record, versions.versionOf(record.base))
       objects.touch(record)
     }
     // A new constructor may begin an effect, and then the next version has to wait.
     while (record.offered < store.state.version && record.presence === PRESENCE.kept && this.#mayLeave(record)) {
       this.#host.note(`{"object":${record.id},"upgrade":true}`)
-      objects.awake.save(record)
       const version = versions.nextFor(record)
+      const releasedMs = setUps.releasedMsFor(record, version)
+      objects.awake.save(record)
       const gap = versions.isOrdered && !versions.isWelcome(record) ? versions.gapBefore(record) : undefined
-      const carried =
-        gap ?? versions.whyNotTo(record, version) ?? this.#carrier.carryTo(record, version, runIn({ ...this.#host, note: SILENCE.note }))
-      if (typeof carried === 'string') this.giveUp(record, carried)
+      const carried = gap ?? versions.whyNotTo(record, version) ?? this.#carrier.carryLate(record, version, releasedMs)
+      if (typeof carried === 'string') this.giveUp(record, this.#withSecrets(version, carried))
       else this.#adopt(record, version, carried)
     }
     held.review(record)
@@ -71,9 +73,9 @@ export class Upgrades {
     const { objects, store, versions } = this.#parts
     const { converts, version } = store.state
     const failed = versions.nextFor(record)
-    const lacksRoom = this.#isForLackOfRoom(reason)
-    const mayLeaveOut = versions.isOptional(failed) && !lacksRoom
-    if (lacksRoom) store.state.hasLackedRoom = true
+    const isBlameless = this.#isBlameless(reason)
+    const mayLeaveOut = versions.isOptional(failed) && !isBlameless
+    if (isBlameless) store.state.hasLackedRoom = true
     const goesOn = failed < version && (!versions.isOrdered || versions.isWelcome(record) || mayLeaveOut)
     if (!goesOn || !versions.isOrdered) {
       const isStop = versions.isOrdered && reason !== FULL && (converts || failed < version || versions.gapBefore(record) !== undefined)
@@ -90,8 +92,9 @@ export class Upgrades {
     const { versions } = this.#parts
     const { state } = this.#parts.store
     const { converts, interruptible, upgradesFrom = [] } = this.#carrier.rulesOf(next?.code ?? versions.current)
-    if (next) versions.upgrade(next.code, this.#successorOf(next, converts), next.oldestKeeper === '3.1' ? undefined : upgradesFrom)
+    if (next) versions.upgrade(next.code, this.#successorOf(next, converts), upgradesFrom)
     Object.assign(state, { converts, interruptible, upgradedMs: this.#host.now() })
+    releasesOf(state)?.set(state.version, state.upgradedMs)
     // If each upgrade began with the first object, frequent ones would never reach the last.
     state.sweep = { after: state.sweep?.after ?? 0, last: state.lastNumber, atMs: 0, ...(state.sweep && { againAfter: 0 }) }
   }
@@ -134,21 +137,29 @@ export class Upgrades {
 
   /** Tries a build on copies of some objects. All objects must be saved. @throws Error if the upgrade must not go ahead. */
   rehearse(next: NextCode, limits: TrialLimits): UpgradeReport {
-    const { code, env, oldestKeeper } = next
+    const { code, env, hasOlderKeeper } = next
     const { converts, upgradesFrom = [] } = this.#carrier.rulesOf(code)
     const route = this.#parts.versions.routeTo(this.#successorOf(next, converts))
-    const target = { code, ground: groundOf(code), env }
-    return rehearse({ ...this.#parts, carrier: this.#carrier, target, route, upgradesFrom, isOrdered: oldestKeeper !== '3.1' }, limits)
+    const target = { code, ground: groundOf(code), env, keepsVariables: !hasOlderKeeper }
+    return rehearse({ ...this.#parts, carrier: this.#carrier, target, route, upgradesFrom }, limits)
   }
 
-  #isForLackOfRoom(reason = ''): boolean {
-    return this.#parts.versions.route.steps !== undefined && (reason === FULL || reason.startsWith(NOT_KEPT))
+  /** Whether an object that was awake would not have failed for this reason. */
+  #isBlameless(reason = ''): boolean {
+    const isOfShard = reason === FULL || reason.startsWith(NOT_KEPT) || reason.startsWith(SECRET_IS_GONE)
+    return this.#parts.versions.route.steps !== undefined && isOfShard
   }
 
-  #successorOf({ code, env, oldestKeeper }: NextCode, converts: boolean): Successor {
+  #withSecrets(version: number, reason: string): string {
+    const { store, versions } = this.#parts
+    const names = versions.has(version) && versions.code(version).importsEnv ? withdrawnSince(store.state, version) : []
+    return names.length === 0 ? reason : `${SECRET_IS_GONE}; set ${names.join(', ')} again, and upgrade again: ${reason}`
+  }
+
+  #successorOf({ code, env, hasOlderKeeper }: NextCode, converts: boolean): Successor {
     const { releasedSettings, version } = this.#parts.store.state
     const hasSameSettings = !code.importsEnv || releasedSettings?.get(version) === settingsIn(env)
-    return { module: code.module, converts, hasSameSettings, oldestKeeper }
+    return { module: code.module, converts, hasSameSettings, hasOlderKeeper }
   }
 
   /**
@@ -165,10 +176,11 @@ export class Upgrades {
 
   /** Whether an object has nothing under way, or has had its time and only work that may be ended. */
   #mayLeave(record: ObjectRecord): boolean {
-    const { objects, store } = this.#parts
+    const { objects, setUps, store } = this.#parts
     const { interruptible, upgradedMs } = store.state
+    if (setUps.untilMs(record) !== undefined) return false
     if (!record.isBusy || this.#host.now() < upgradedMs + GRACE_MS) return !record.isBusy
-    const methods = objects.ask(record, nodeRequest('atWork', upgradedMs))
+    const methods = objects.ask(record, nodeRequest('atWork', setUps.lastEffectMs(record)))
     const lasting = Array.isArray(methods) ? methods.filter((method) => !interruptible.includes(method)).join(', ') : 'its work'
     if (lasting === '') return true
     objects.records.setNotUpgraded(record, `it waits for ${lasting} to end; to end that, upgrade with it in static interruptible`)
@@ -186,6 +198,7 @@ export class Upgrades {
     Object.assign(record, { base, ground: 'new', isBusy: heap.isBusy, envChanges })
     objects.records.setNotUpgraded(record, undefined)
     objects.records.setWake(record, heap.wakeMs)
+    this.#parts.setUps.begin(record)
     for (const outcome of outcomes) objects.deliver(record, outcome)
     this.#offer(record, version)
     objects.awake.replace(record, heap)

@@ -26,8 +26,9 @@ export interface Ground {
 
 /** How many heaps a base is learnt from. */
 const SAMPLES = 3
-const KEPT_CODES = 4
-const KEPT_GROUNDS = 8
+/** Each object passes the builds that it has missed in the same order, so a cache with fewer of them would never have the next. */
+const KEPT_CODES = 32
+const MIN_KEPT_GROUNDS = 8
 /** So many digits of the hash of its source name a build. */
 const BUILD_DIGITS = 8
 /** With the way out behind it, a reason still fits into the list of the objects that were not upgraded. */
@@ -136,14 +137,14 @@ export class Versions {
     return loadCode(module, maxMemoryBytes, [this.current, ...this.#codes.values()])
   }
 
-  /** Makes `next` the current build. No object is touched. @param upgradesFrom - Is undefined for an upgrade by the rules of 3.1.0. */
-  upgrade(next: Code, successor: Successor, upgradesFrom: readonly string[] | undefined): void {
+  /** Makes `next` the current build. No object is touched. */
+  upgrade(next: Code, successor: Successor, upgradesFrom: readonly string[]): void {
     const { state, reserveBytes, roomBytes } = this.#store
     const version = state.version + 1
     const since = (this.isOrdered ? state.ordered?.since : undefined) ?? version
-    state.ordered = upgradesFrom && { since, version, upgradesFrom }
+    state.ordered = { since, version, upgradesFrom }
     // An object that stays behind must not fill the shard with the versions that it waits for.
-    const spare = upgradesFrom && roomBytes - 2 * this.current.module.length < reserveBytes ? this.#spare : []
+    const spare = roomBytes - 2 * this.current.module.length < reserveBytes ? this.#spare : []
     for (const one of spare) this.#store.setBlob(keyOf(TABLE.module, [one]))
     state.modules = state.modules.filter((one) => !spare.includes(one))
     if (state.notUpgraded === 0) state.hasLackedRoom = undefined
@@ -212,7 +213,8 @@ export class Versions {
 
   /** The snapshot of a version, with a base on it if one is given. */
   ground(version: number, base?: number): Ground {
-    return cached(this.#grounds, `${version} ${base}`, KEPT_GROUNDS, () => {
+    const limit = MIN_KEPT_GROUNDS + 2 * Math.min(this.#store.state.modules.length, KEPT_CODES)
+    return cached(this.#grounds, `${version} ${base}`, limit, () => {
       const learnt = base === undefined ? undefined : this.#store.getBlob(keyOf(TABLE.base, [base]))
       return groundOf(this.code(version), learnt)
     })
@@ -271,6 +273,7 @@ export class Versions {
     const isNeeded = (version: number): boolean => used.has(version) || state.stops.includes(version)
     for (const version of state.modules) if (!isNeeded(version)) this.#store.setBlob(keyOf(TABLE.module, [version]))
     state.modules = state.modules.filter(isNeeded)
+    for (const version of this.#codes.keys()) if (!isNeeded(version)) this.#codes.delete(version)
   }
 }
 

@@ -8,6 +8,7 @@ import { MAX_LOG_BYTES, WASI_MODULE } from '../module/host-functions.js'
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter } from '../module/module-patch.js'
 import { flatMemory, type ProgramMemory } from '../module/program-memory.js'
+import { newsOf, type Survey, snapshotOf } from '../quickjs/changed-variables.js'
 import { SECRET_KEY_BYTES, SecretRandom } from '../secret-random.js'
 import { SeededRandom } from '../seeded-random.js'
 import { instantiateShard, type ShardInstance } from '../shard/shard-instance.js'
@@ -178,9 +179,10 @@ export class Program {
   }
 
   /** Lets the program write its state for its successor. It must not run afterwards. @throws `ERR_WORKLOAD_TRAPPED` */
-  leave(orders: readonly Uint8Array[]): Uint8Array {
-    const parts = new ByteWriter()
-    this.#entering = orders.toReversed()
+  leave(orders: readonly Uint8Array[], survey?: Survey): Uint8Array {
+    const news = newsOf(survey, () => snapshotOf(this.#module), this.memory.buffer)
+    const parts = news.parts.reduce((all, part) => all.varint(part.length).raw(part), new ByteWriter())
+    this.#entering = [...news.orders, ...orders].toReversed()
     this.#guarded(() => {
       this.#begin()
       this.#leaving = parts
@@ -410,11 +412,8 @@ export class Program {
     } catch (cause) {
       // The author of a class knows nothing of slices, `leave` and `enter`.
       const isOwnWords = this.isClass && cause instanceof Failure
-      const beginning = isOwnWords
-        ? where
-          ? 'the upgrade has failed: '
-          : ''
-        : `the program trapped in ${where ?? `slice ${this.slices - 1}`}: `
+      const ofClass = where ? 'the upgrade has failed: ' : ''
+      const beginning = isOwnWords ? ofClass : `the program trapped in ${where ?? `slice ${this.slices - 1}`}: `
       throw wasmError(
         'ERR_WORKLOAD_TRAPPED',
         beginning + messageOf(cause),

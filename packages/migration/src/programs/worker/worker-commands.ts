@@ -298,9 +298,9 @@ export class WorkerWorkload {
       if (busy === 0 || anyway) this.#require(this.#loop).stop()
       return busy
     },
-    leave: (orders: readonly Uint8Array[]): LeftState => {
+    leave: (given: Parameters<Program['leave']>): LeftState => {
       const { refused } = this.#require(this.#recorder).retire()
-      return { refused, parts: this.#require(this.#program).leave(orders), host: this.#hostState() }
+      return { refused, parts: this.#require(this.#program).leave(...given), host: this.#hostState() }
     },
     /** Gives up the clock and the clients, without asking the program for its state. */
     retire: (): Omit<LeftState, 'parts'> => ({ refused: this.#require(this.#recorder).retire().refused, host: this.#hostState() }),

@@ -7,7 +7,6 @@ import { DwcpError, isDwcpError, type NodeId, type Principal, type UpgradeReport
 import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import type { DurableParts } from '../../../durable/durable-parts.js'
-import type { Feature } from '../../../fleet/features.js'
 import { sendStream } from '../../../send-stream.js'
 import { splitHead } from '../../../stream-head.js'
 import { traitsOf } from '../../../workloads/owned-programs.js'
@@ -162,15 +161,9 @@ export class FormerStates implements Disposable {
       })
     }
     let report: UpgradeReport | undefined
-    const lacks = (feature: Feature): boolean | undefined =>
-      ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, feature))
-    const older = {
-      hasOlderKeeper: lacks('ordered-upgrades'),
-      hasKeeperOfPresentSettings: lacks('settings-of-sleepers'),
-      hasKeeperWithoutSteps: lacks('steps-of-sleepers'),
-    }
+    const hasOlderKeeper = ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, 'set-ups-of-sleepers'))
     await workload
-      .upgrade(module, { ...options, ...older, keepFormer, onReport: (given) => (report = given) })
+      .upgrade(module, { ...options, hasOlderKeeper, keepFormer, onReport: (given) => (report = given) })
       .catch(async (error: unknown) => {
         if (this.#states.has(path)) await this.#remove(path)
         throw error

@@ -1,14 +1,31 @@
 // Reads the structures of QuickJS from a heap, without the engine. So no code of a class can run, and a class needs no help from its
 // runtime. All numbers are those of quickjs-ng 0.18 as quickjs-wasi 3.7.1 compiles it, which every DWCP has built classes with.
-import { BLOCK_BYTES } from '../shard/paged-memory.js'
+import { BLOCK_BYTES } from '../module/program-memory.js'
 
 /** Gives the bytes of a heap from `index * BLOCK_BYTES` on. They must not change while they are read. */
 export type Blocks = (index: number) => Buffer
 
+/** The blocks of a memory that is in one piece. */
+export function blocksOf(memory: ArrayBuffer): Blocks {
+  const blocks: Buffer[] = []
+  return (index) => (blocks[index] ??= Buffer.from(memory, index * BLOCK_BYTES, BLOCK_BYTES))
+}
+
 /** A value is two words. The second is one of these, or else a part of a float. */
-export const TAG = { bigInt: -9, symbol: -8, string: -7, rope: -6, object: -1, int: 0, boolean: 1, undefined: 3, shortBigInt: 7 } as const
+export const TAG = {
+  bigInt: -9,
+  symbol: -8,
+  string: -7,
+  rope: -6,
+  object: -1,
+  int: 0,
+  boolean: 1,
+  null: 2,
+  undefined: 3,
+  shortBigInt: 7,
+} as const
 /** The ids of the engine's classes. Those from `firstView` to `lastView` are typed arrays. */
-export const CLASS = { object: 1, array: 2, closure: 13, firstView: 22, lastView: 33, proxy: 51 } as const
+export const CLASS = { object: 1, array: 2, closure: 13, bound: 14, firstView: 22, lastView: 33, proxy: 51 } as const
 /** Where the parts of an object lie. `data` depends on its class. */
 export const OBJECT = { references: -4, flags: 8, shape: 12, values: 16, weakUses: 20, data: 24, items: 28, count: 32 } as const
 export const VALUE_BYTES = 8
@@ -24,8 +41,13 @@ const MAP = { head: 4, first: 8, count: 12 } as const
 const RECORD = { isDeleted: -8, next: 4, key: 20 } as const
 /** What holds an object weakly. Kind 0 is a record of a `WeakMap` or a `WeakSet`, whose value lies at `value`. */
 const WEAK_USE = { kind: 0, next: 4, record: 8, value: 40 } as const
-const BYTECODE = { closure: 28, counts: 40, context: 48 } as const
-const RUNTIME = { inContext: 8, atoms: 568, classes: 584, classBytes: 24 } as const
+const BYTECODE = { closure: 28, counts: 40, context: 48, script: 56, line: 60 } as const
+const RUNTIME = { inContext: 8, atoms: 568, classes: 584, classBytes: 24, ring: 596 } as const
+/** The collector keeps all that it manages in one ring. The type of an object is 0. */
+const MEMBER = { type: -8, previous: 0, next: 4 } as const
+const BUFFER = { length: 0, data: 12 } as const
+/** The classes of functions that have bytecode, beside that of a plain closure. */
+const CLOSURES = new Set(['GeneratorFunction', 'AsyncFunction', 'AsyncGeneratorFunction'])
 const VARIABLE_VALUE = 12
 /** The upper bits of a property's flags say that it has accessors, or is made at its first use. */
 const FIRST_SPECIAL_FLAG = 2 ** 30
@@ -128,12 +150,18 @@ export class EngineHeap {
 
   /** The own properties that hold a value and have a name. That of a private field begins with `#`. */
   *properties(object: number): Generator<readonly [key: string, value: number]> {
+    for (const [key, value] of this.allProperties(object)) if (typeof key === 'string' && value !== undefined) yield [key, value]
+  }
+
+  /** The key of a symbol is its number. A property that has accessors, or is made at its first use, has no value. */
+  *allProperties(object: number): Generator<readonly [key: string | number, value: number | undefined]> {
     const shape = this.word(object + OBJECT.shape)
     const first = shape + SHAPE.hashTable + 4 * (this.word(shape + SHAPE.hashMask) + 1)
     const values = this.word(object + OBJECT.values)
     for (let index = 0, count = this.word(shape + SHAPE.count); index < count; index++) {
-      const key = this.word(first + 8 * index) < FIRST_SPECIAL_FLAG ? this.#key(this.word(first + 8 * index + 4)) : null
-      if (key !== null) yield [key, values + VALUE_BYTES * index]
+      const atom = this.word(first + 8 * index + 4)
+      if (atom !== 0)
+        yield [this.#key(atom) ?? atom, this.word(first + 8 * index) < FIRST_SPECIAL_FLAG ? values + VALUE_BYTES * index : undefined]
     }
   }
 
@@ -170,16 +198,53 @@ export class EngineHeap {
     }
   }
 
+  /** The content of an `ArrayBuffer`. */
+  bufferOf(buffer: number): Buffer {
+    const data = this.word(buffer + OBJECT.data)
+    return this.bytes(this.word(data + BUFFER.data), this.word(data + BUFFER.length))
+  }
+
+  /** Whether an object is a function that was written in JavaScript. */
+  isClosure(object: number): boolean {
+    const classId = this.classOf(object)
+    return classId === CLASS.closure || (classId > CLASS.closure && CLOSURES.has(this.className(classId)))
+  }
+
+  *closures(): Generator<number> {
+    const head = this.#runtime + RUNTIME.ring
+    for (let at = this.word(head + MEMBER.next); at !== head; at = this.word(at + MEMBER.next)) {
+      if (!this.isLinked(at)) throw new RangeError('the ring of its objects breaks off')
+      if (((this.word(at + MEMBER.type) >>> 24) & 15) === 0 && this.isClosure(at)) yield at
+    }
+  }
+
+  /** Is false where an object was, and has been freed. */
+  isLinked(object: number): boolean {
+    return this.word(this.word(object + MEMBER.next) + MEMBER.previous) === object
+  }
+
+  /** Where the code of a closure begins. */
+  placeOf(closure: number): { readonly script: string | null; readonly line: number } {
+    const bytecode = this.word(closure + OBJECT.data)
+    return { script: this.#key(this.word(bytecode + BYTECODE.script)), line: this.word(bytecode + BYTECODE.line) }
+  }
+
+  /** The variables of outer functions that a closure uses. */
+  captured(closure: number): (readonly [name: string, value: number])[] {
+    const bytecode = this.word(closure + OBJECT.data)
+    return Array.from({ length: this.word(bytecode + BYTECODE.counts) >>> 16 }, (_, index) => [
+      this.#key(this.word(this.word(bytecode + BYTECODE.closure) + 8 * index + 4)) ?? '',
+      this.word(this.word(this.word(closure + OBJECT.items) + 4 * index) + VARIABLE_VALUE),
+    ])
+  }
+
   /** The values of the runtime's top-level variables, by their names. They are found through the closures of its functions. */
   variables(): ReadonlyMap<string, number> {
     const found = new Map<string, number>()
     const closures = new Set([this.#entry])
     for (const closure of closures) {
       if (this.classOf(closure) !== CLASS.closure) continue
-      const bytecode = this.word(closure + OBJECT.data)
-      for (let index = 0, count = this.word(bytecode + BYTECODE.counts) >>> 16; index < count; index++) {
-        const name = this.#key(this.word(this.word(bytecode + BYTECODE.closure) + 8 * index + 4)) ?? ''
-        const value = this.word(this.word(this.word(closure + OBJECT.items) + 4 * index) + VARIABLE_VALUE)
+      for (const [name, value] of this.captured(closure)) {
         if (!found.has(name)) found.set(name, value)
         for (const one of name === 'handlers' ? this.items(this.object(value)) : [value]) closures.add(this.object(one))
       }

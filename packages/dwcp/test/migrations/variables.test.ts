@@ -1,0 +1,148 @@
+// What an upgrade does with the variables of modules and with static fields. The classes run in the test kit, which asks as a node does.
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { buildProgram } from '@dwcp/program'
+import { describe, expect, test } from 'vitest'
+import { testProgram } from '../../src/testing.ts'
+
+interface Shop {
+  run(step: string): unknown
+}
+
+/** The class's `run` takes the name of one of the `steps`. */
+async function build(top: string, members: string, steps: Readonly<Record<string, string>>): Promise<Uint8Array> {
+  const folder = mkdtempSync(join(tmpdir(), 'dwcp-variables-'))
+  const cases = Object.entries(steps).map(([name, code]) => `case '${name}': { ${code}; return }`)
+  try {
+    symlinkSync(join(import.meta.dirname, '../../../program/node_modules'), join(folder, 'node_modules'))
+    writeFileSync(join(folder, 'ids.ts'), 'let last = 0; export const nextId = () => ++last')
+    writeFileSync(
+      join(folder, 'shop.ts'),
+      `${top}\nexport default class Shop { ${members}; run(step) { switch (step) { ${cases.join('\n')} } } }`,
+    )
+    return await buildProgram(join(folder, 'shop.ts'), { onWarning() {} })
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
+async function after(module: Uint8Array, ...steps: string[]) {
+  const program = await testProgram<Shop>(module, { onWarning() {} })
+  for (const step of steps) await program.main.run(step)
+  return program
+}
+
+describe.each([false, true])('with sleeps = %s', async (sleeps) => {
+  const top = (rate: number): string => `import { nextId } from './ids.ts'
+    const paid = new Set(), wasPaid = ((all) => (id) => all.has(id))(paid)
+    const config = { rate: ${rate}, hits: 0, gone: 1, double() { return 2 * this.rate } }
+    const OPEN = { name: 'open' }, CLOSED = { name: 'closed' }
+    let state = OPEN, last = 'none', cache = new Map(), timer
+    const seats = [{ id: 1, taken: 0 }], seatsById = new Map(seats.map((seat) => [seat.id, seat]))
+    const bytes = new Uint8Array(2), since = new Date(0), url = new URL('http://a/'), word = /a/g
+    const count = (() => { let calls = 0; return () => ++calls })()
+    const tickets = (function* () { for (let n = 1; ; n++) yield n })()
+    const marks = new WeakSet()
+    class Item { static #made = 0; static all = []; #id = ++Item.#made; constructor() { Item.all.push(this) } static made() { return Item.#made } }`
+  const STEPS = {
+    order: `paid.add(Shop.next++); Shop.#total += 5; config.hits++; delete config.gone; config.note = 'a'; state = CLOSED; last += '!'
+      nextId(); globalThis.visits = 3; seats.push({ id: 2 }); bytes[1] = 7; since.setTime(5); url.pathname = 'b'; word.test('aa'); timer = setTimeout(() => {}, 1e6)
+      this.item = new Item(); this.paid = paid; this.config = config; this.door = OPEN`,
+    look: `seats[0].taken++; return [Shop.next, Shop.#total, wasPaid(1), { ...config, double: config.double() }, last, nextId(), seatsById.get(1).taken, bytes[1], +since, url.href, timer, Item.made(), Item.all.length, globalThis.visits]`,
+    same: 'return [state === CLOSED, this.door === OPEN, this.paid === paid, this.config === config, Item.all[0] === this.item]',
+    cache: `cache.set('a', 1)`,
+    cached: 'return cache.size',
+    calls: 'return count()',
+    tickets: 'return tickets.next().value',
+    marks: 'marks.add(Shop)',
+    last: 'last = () => {}',
+  }
+  const head = `static sleeps = ${sleeps}; static next = 1; static #total = 0`
+  const [first, second, lenient, without] = await Promise.all([
+    build(top(19), head, STEPS),
+    build(top(20), head, STEPS),
+    build(top(20), `${head}; static startsOver = ['cache', 'calls', 'tickets', 'marks', 'last', 'Shop.next']`, STEPS),
+    build('', `static sleeps = ${sleeps}`, {}),
+  ])
+
+  test('what has changed is carried, through two upgrades, and all else is that of the new code', async () => {
+    const program = await after(first, 'order')
+    expect(await program.upgrade(second)).toMatchObject({
+      kept: expect.arrayContaining(['Shop.next', 'Shop.#total', 'paid']),
+      warnings: [],
+    })
+    await program.main.run('same')
+    await program.upgrade(second)
+    const config = { rate: 20, hits: 1, note: 'a', double: 40 }
+    expect(await program.main.run('look')).toEqual([2, 5, true, config, 'none!', 2, 1, 7, 5, 'http://a/b', undefined, 1, 1, 3])
+    expect(await program.main.run('same')).toEqual([true, true, true, true, true])
+  })
+
+  test('code may lose the variables that have not changed, and no others', async () => {
+    expect(await (await after(first, 'cached')).upgrade(without)).toMatchObject({ kept: [], warnings: [] })
+    const program = await after(first, 'cache')
+    await expect(program.upgrade(without)).rejects.toThrow('changed in cache: the new code lacks it')
+    expect(await program.main.run('cached')).toBe(1)
+  })
+
+  test.each(['calls', 'tickets', 'marks', 'last'])('%s cannot be carried, so it is refused until it may start over', async (name) => {
+    const program = await after(first, name)
+    await expect(program.upgrade(second)).rejects.toThrow(`static startsOver = ['${name}']`)
+    expect((await program.upgrade(lenient)).transient).toEqual([name])
+  })
+
+  test('what a class lists starts over, also on the way out of that class', async () => {
+    const program = await after(first, 'order', 'cache')
+    await program.upgrade(lenient)
+    expect(await program.main.run('cached')).toBe(0)
+    expect(Object(await program.main.run('look')).slice(0, 2)).toEqual([1, 5])
+    await program.main.run('calls')
+    await program.upgrade(second)
+    expect(await program.main.run('calls')).toBe(1)
+  })
+})
+
+test('a shared heap whose variables have changed begins to sleep only if they may start over', async () => {
+  const version = (members: string): Promise<Uint8Array> =>
+    build('const all = []', members, { add: 'all.push({}); this.all = all', look: 'return [all.length, this.all.length]' })
+  const program = await after(await version(''), 'add')
+  await expect(program.upgrade(await version('static sleeps = true'))).rejects.toThrow(
+    'changed in all: objects that sleep share no variables',
+  )
+  await program.upgrade(await version(`static sleeps = true; static startsOver = ['all']`))
+  expect(await program.main.run('look')).toEqual([0, 1])
+})
+
+describe('objects of libraries at the top level', async () => {
+  const top = (year: number): string => `import { z } from 'zod'; import { Hono } from 'hono'; import { DateTime } from 'luxon'
+    import { produce } from 'immer'; import Decimal from 'decimal.js'; import TinyQueue from 'tinyqueue'; import { env, Feed, program } from '@dwcp/program'
+    const Order = z.object({ item: z.string(), more: z.array(z.email()).optional() }), app = new Hono().get('/:id', (c) => c.text('a'))
+    const START = DateTime.utc(2030), END = DateTime.utc(${year}), RATE = new Decimal('0.19'), byValue = (a, b) => a - b, queue = new TinyQueue([], byValue), feed = new Feed(), tax = program('tax')
+    const money = new Intl.NumberFormat('en-US'), day = new Intl.DateTimeFormat('en-US', { timeZone: 'Europe/Berlin' }), order = new Intl.Collator('en')
+    const encoder = new TextEncoder(), decoder = new TextDecoder(); let made`
+  const STEPS = {
+    use: `Order.safeParse({ item: 1, more: ['a'] }); Order.parse({ item: 'a' }); app.fetch(new Request('http://a/1')); produce({}, () => {}); RATE.times(2)
+      money.format(5); day.format(0); ['b', 'a'].sort(order.compare); decoder.decode(encoder.encode('a')); return [START.weekday, START.toFormat('LLLL'), END.year, env.A, typeof tax.rate]`,
+    make: 'made ??= produce(() => {})',
+    push: 'queue.push(3); feed.push(4)',
+    look: 'return [queue.peek(), feed.next, END.year]',
+  }
+  const [first, second] = await Promise.all([build(top(2031), '', STEPS), build(top(2032), '', STEPS)])
+
+  test('refuse no upgrade for their own caches', async () => {
+    const program = await after(first, 'use')
+    expect(await program.upgrade(second)).toMatchObject({ kept: [], warnings: [] })
+  })
+
+  test('start over with a warning if they are functions that were made at their first use', async () => {
+    const { warnings } = await (await after(first, 'make')).upgrade(second)
+    expect(warnings).toEqual([expect.stringContaining(`static startsOver = ['made']`)])
+  })
+
+  test('are carried if they hold data', async () => {
+    const program = await after(first, 'use', 'push')
+    await program.upgrade(second)
+    expect(await program.main.run('look')).toEqual([3, 1, 2032])
+  })
+})

@@ -1,0 +1,232 @@
+// Compares the variables of a class in its heap with those in the snapshot from which that has come. The engine moves no object, so one that
+// is still there has its first address. No code of the class runs.
+import { CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from './engine-heap.js'
+import type { Root, UserCode } from './user-code.js'
+
+/** docs/wire/programs.md says what each means. */
+type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'library' | 'hidden'
+type Path = readonly [root: Root['id'], ...keys: string[]]
+export type Change = readonly [How, ...Path]
+
+/** An object is compared key by key, as a collection that keeps its identity, as one value, or not at all. */
+type Kind = 'keyed' | 'collection' | 'whole' | 'library function' | 'stateless'
+
+/** The place of an object that changes as a whole. */
+interface Unit {
+  readonly object: number
+  readonly path: Path
+  readonly how: How
+}
+
+/** What the objects of one prototype inherit. A built-in class has no author. */
+interface Family {
+  readonly author: ReturnType<UserCode['authorOf']> | undefined
+  readonly members: ReadonlySet<string | number>
+}
+
+const COLLECTIONS = new Set(['Array', 'Map', 'Set'])
+const TABLES = new Set(['Map', 'Set', 'WeakMap', 'WeakSet'])
+/** A regular expression only notes where it has last matched, and a promise is settled once. */
+const STATELESS = new Set(['RegExp', 'Promise'])
+/** An iterator has its collection, and then its kind and its position. */
+const ITERATOR_BYTES = 16
+/** Where the data of a typed array or a `DataView` has its buffer. */
+const VIEW_BUFFER = 12
+
+/** One comparison. Objects and values are given by their addresses. */
+export class HeapComparison {
+  readonly #code: UserCode
+  readonly #before: EngineHeap
+  readonly #now: EngineHeap
+  /** The objects whose changes are told under one path, whatever else leads to them. */
+  readonly #claimed = new Set<number>()
+  readonly #families = new Map<number, Family>([[0, { author: undefined, members: new Set() }]])
+  readonly #units: Unit[] = []
+  readonly #changes: Change[] = []
+  readonly #hidden = new Set<string>()
+
+  constructor(code: UserCode, before: EngineHeap, now: EngineHeap) {
+    this.#code = code
+    this.#before = before
+    this.#now = now
+  }
+
+  changesOf(roots: readonly Root[]): Change[] {
+    const alive = roots.filter(({ holders }) => holders?.some((one) => this.#isSameObject(one)) ?? true)
+    this.#walk(alive.filter(({ id }) => typeof id === 'number'))
+    this.#walk(alive.filter(({ id }) => typeof id === 'string'))
+    const units = this.#units.map((unit) => ({ ...unit, ...this.#compareWhole(unit.object) }))
+    // What two of them share must stay shared, so both are carried.
+    const carried = new Set(units.flatMap(({ outcome, parts }) => (outcome === 'changed' ? parts : [])))
+    for (const { how, outcome, parts, path } of units) {
+      if (outcome === 'changed' || parts.some((part) => carried.has(part))) this.#note(how, path)
+      else if (outcome === 'cached') this.#note('cached', path)
+    }
+    return this.#changes
+  }
+
+  /** It goes by breadth, so that an object is told under its shortest path. */
+  #walk(roots: readonly Root[]): void {
+    const open = roots.map(({ id, value }): readonly [Path, number, number] => [[id], value, value])
+    for (const [path, before, now] of open) {
+      const object = this.#before.object(before)
+      const isSame = this.#isSame(before, now)
+      if (!isSame)
+        this.#note(isEmpty(this.#before, before) && this.#code.isLateFunction(this.#now.object(now), this.#now) ? 'library' : 'set', path)
+      if (!isSame || object === 0 || this.#claimed.has(object)) continue
+      const kind = this.#kindOf(object)
+      if (kind === 'keyed' || kind === 'collection') this.#claimed.add(object)
+      if (kind === 'collection') this.#units.push({ object, path, how: 'fill' })
+      if (kind === 'whole') this.#units.push({ object, path, how: this.#before.classOf(object) === CLASS.proxy ? 'hidden' : 'set' })
+      if (kind === 'library function' && typeof path[0] === 'number' && this.#hasRebound(object)) this.#note('library', path)
+      if (kind !== 'keyed') continue
+      for (const [key, was, is] of this.#propertiesOf(object)) {
+        if (typeof key === 'string' && was !== undefined && is !== undefined) open.push([[...path, key], was, is])
+        else if (typeof key === 'string') this.#note(was === undefined ? 'add' : 'delete', [...path, key])
+        else if (was === undefined || is === undefined || !this.#isSame(was, is)) this.#note('hidden', path)
+        else if (this.#before.object(was) !== 0) this.#units.push({ object: this.#before.object(was), path, how: 'hidden' })
+      }
+    }
+  }
+
+  /**
+   * A library's value that has a `toJSON` may only have filled its empty places, as a date does with its week.
+   *
+   * @returns also the objects that were reached outside of such values.
+   */
+  #compareWhole(root: number): { readonly outcome: 'same' | 'cached' | 'changed'; readonly parts: number[] } {
+    const heap = this.#before
+    const reached = new Map([[root, false]])
+    const parts: number[] = []
+    let isChanged = false
+    let isCached = false
+    for (const [object, isInValue] of reached) {
+      const kind = this.#kindOf(object)
+      if (kind === 'stateless' || kind === 'library function' || (object !== root && this.#claimed.has(object))) continue
+      const mayCache = isInValue || (kind === 'whole' && this.#has(object, 'toJSON') && heap.classOf(object) === CLASS.object)
+      if (!mayCache && !heap.isClosure(object)) parts.push(object)
+      const items = itemsOf(heap, object)
+      const present = itemsOf(this.#now, object)
+      if (items.length !== present.length || !bytesOf(heap, object).equals(bytesOf(this.#now, object))) isChanged = true
+      // Only a generator that has not begun has a state that can be compared.
+      if (heap.className(heap.classOf(object)).endsWith('Generator') && bytesOf(heap, object).some(Boolean)) isChanged = true
+      const compare = (was: number | undefined, is: number | undefined, mayBeCache: boolean): void => {
+        if (was !== undefined && is !== undefined && this.#isSame(was, is)) {
+          if (heap.object(was) !== 0 && !reached.has(heap.object(was))) reached.set(heap.object(was), mayCache)
+        } else if (mayBeCache && (was === undefined || isEmpty(heap, was))) isCached = true
+        else isChanged = true
+      }
+      for (const [at, item] of items.entries()) compare(item, present[at], false)
+      for (const [, was, is] of this.#propertiesOf(object)) compare(was, is, mayCache)
+    }
+    return { outcome: isChanged ? 'changed' : isCached ? 'cached' : 'same', parts }
+  }
+
+  /** Each with its value in both heaps. The engine makes some at their first use, and those are left out as accessors are. */
+  *#propertiesOf(object: number): Generator<readonly [key: string | number, was: number | undefined, is: number | undefined]> {
+    const present = new Map(this.#now.allProperties(object))
+    const isClosure = this.#before.isClosure(object)
+    for (const [key, was] of this.#before.allProperties(object)) {
+      if (was !== undefined && !(isClosure && key === 'prototype')) yield [key, was, present.get(key)]
+      present.delete(key)
+    }
+    for (const [key, is] of present) yield [key, undefined, is]
+  }
+
+  #kindOf(object: number): Kind {
+    const heap = this.#before
+    if (heap.isClosure(object))
+      return ({ user: 'keyed', library: 'library function', runtime: 'stateless' } as const)[this.#code.authorOf(object)]
+    const name = heap.className(heap.classOf(object))
+    const { author } = this.#familyOf(heap.prototypeOf(object))
+    if (object === this.#code.env || STATELESS.has(name) || (name === 'Function' && heap.classOf(object) !== CLASS.bound))
+      return 'stateless'
+    if (heap.classOf(object) !== CLASS.object) return author === undefined && COLLECTIONS.has(name) ? 'collection' : 'whole'
+    // A Standard Schema and a router are code that compiles itself at its first use.
+    if (this.#has(object, '~standard') || (this.#has(object, 'routes') && this.#has(object, 'fetch') && this.#isOfLibrary(object, 'fetch')))
+      return 'stateless'
+    return author === undefined || author === 'user' ? 'keyed' : 'whole'
+  }
+
+  #isOfLibrary(object: number, key: string): boolean {
+    const member = this.#before.object(this.#before.property(object, key))
+    return member !== 0 && this.#before.isClosure(member) && this.#code.authorOf(member) === 'library'
+  }
+
+  #has(object: number, name: string): boolean {
+    for (const [key] of this.#before.allProperties(object)) if (key === name) return true
+    return this.#familyOf(this.#before.prototypeOf(object)).members.has(name)
+  }
+
+  #familyOf(prototype: number): Family {
+    const heap = this.#before
+    const known = this.#families.get(prototype)
+    if (known !== undefined) return known
+    const Class = heap.object(heap.property(prototype, 'constructor'))
+    const own = Array.from(heap.allProperties(prototype), ([key]) => key)
+    const author = Class !== 0 && heap.isClosure(Class) ? this.#code.authorOf(Class) : undefined
+    const family = { author, members: new Set([...own, ...this.#familyOf(heap.prototypeOf(prototype)).members]) }
+    this.#families.set(prototype, family)
+    return family
+  }
+
+  #hasRebound(closure: number): boolean {
+    return this.#before.captured(closure).some(([, value]) => !this.#isSame(value, value))
+  }
+
+  #isSame(was: number, is: number): boolean {
+    const before = this.#before
+    const now = this.#now
+    const tag = before.tag(was)
+    if (tag === TAG.string || tag === TAG.rope) return before.text(was) === now.text(is)
+    if (before.number(was) !== undefined) return Object.is(before.number(was), now.number(is))
+    if (tag !== now.tag(is)) return false
+    if (tag === TAG.bigInt) return before.bigInt(was) === now.bigInt(is)
+    if (tag !== TAG.object && tag !== TAG.boolean && tag !== TAG.symbol && tag !== TAG.shortBigInt) return true
+    return before.word(was) === now.word(is) && (tag !== TAG.object || this.#isSameObject(before.word(was)))
+  }
+
+  /** Another object may have got its address. If that passes, it is compared by its contents, which tells the same. */
+  #isSameObject(object: number): boolean {
+    const before = this.#before
+    const now = this.#now
+    if (before.classOf(object) !== now.classOf(object)) return false
+    if (!before.isClosure(object)) return before.prototypeOf(object) === now.prototypeOf(object)
+    const isSameCode = before.word(object + OBJECT.data) === now.word(object + OBJECT.data) && now.isLinked(object)
+    return isSameCode && before.captured(object).join() === now.captured(object).join()
+  }
+
+  /** Of a variable that cannot be carried, only the name counts, and the first key. */
+  #note(how: How, path: Path): void {
+    if (typeof path[0] === 'number') return void this.#changes.push([how, ...path])
+    const change: Change = [how === 'cached' || how === 'library' ? 'library' : 'hidden', path[0], ...path.slice(1, 2).map(String)]
+    if (!this.#hidden.has(JSON.stringify(change))) this.#changes.push(change)
+    this.#hidden.add(JSON.stringify(change))
+  }
+}
+
+const isEmpty = (heap: EngineHeap, value: number): boolean => heap.tag(value) === TAG.null || heap.tag(value) === TAG.undefined
+
+/** The values that an object holds beside its properties. */
+function itemsOf(heap: EngineHeap, object: number): number[] {
+  const classId = heap.classOf(object)
+  if (classId === CLASS.array) return [...heap.items(object)]
+  if (classId === CLASS.object || heap.isClosure(object)) return []
+  const name = heap.className(classId)
+  const data = heap.word(object + OBJECT.data)
+  if (TABLES.has(name)) return [...heap.keys(object)].flatMap((key) => [key, key + VALUE_BYTES])
+  if (name === 'Date') return [object + OBJECT.data]
+  // These are the target and the handler of a proxy, or the function and the `this` of a bound function.
+  return classId === CLASS.proxy || classId === CLASS.bound ? [data, data + VALUE_BYTES] : []
+}
+
+/** What an object holds that is no value. */
+function bytesOf(heap: EngineHeap, object: number): Buffer {
+  const classId = heap.classOf(object)
+  const name = heap.className(classId)
+  const data = heap.word(object + OBJECT.data)
+  if (name.endsWith('ArrayBuffer')) return heap.bufferOf(object)
+  if ((classId >= CLASS.firstView && classId <= CLASS.lastView) || name === 'DataView') return heap.bufferOf(heap.word(data + VIEW_BUFFER))
+  if (name.endsWith('Generator')) return heap.bytes(data + (name === 'Generator' ? 0 : 4), 4)
+  return heap.bytes(data, name.endsWith(' Iterator') ? ITERATOR_BYTES : 0)
+}

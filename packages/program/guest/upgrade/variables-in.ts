@@ -1,0 +1,109 @@
+// Gives the variables and static fields of the new program what had changed in those of the former, or refuses and names them.
+import { isObject } from '../contents.js'
+import { home } from '../home.js'
+import { classes, type Fields } from '../objects.js'
+import { timers } from '../timers.js'
+import { contentsAsText } from './constants.js'
+import { endedTimers, kindOf } from './fields.js'
+import type { Header } from './format.js'
+import { Lost } from './lost.js'
+import { noted } from './report.js'
+import { carryItems } from './take-over.js'
+import { type Change, holdersOf, labelOf, type Path, type Place, pathOf, slotAt, startsOver, type ToldChange } from './variable-paths.js'
+import { shownBy } from './views.js'
+import { staticList } from './work.js'
+
+const MOST_NAMED = 20
+
+/** The objects of this program that get carried parts. */
+const holders = new Set<unknown>()
+
+/** @param told - The changes of a former program that 3.4.0 or an older version has built. */
+export function expectVariables({ variables = [] }: Header, told: readonly ToldChange[] = []): void {
+  const listed = staticList('startsOver')
+  const all = [...variables, ...told.map(([how, root, ...keys]): Change => [how, pathOf(root, keys)])]
+  for (const [, path] of all) if (startsOver(path, listed)) noted.transient.add(nameOf(path))
+  const changes = all.filter(([, path]) => !startsOver(path, listed))
+  for (const [how, path] of changes)
+    if (how === 'library')
+      noted.warnings.add(`what a library has kept inside ${nameOf(path)} starts over; ${listing([path])} says that it may`)
+  const lost = changes.filter(([how]) => how !== 'library')
+  if (told.length > 0)
+    refuse(lost, 'the running build, of DWCP 3.4.0 or older, cannot pass that on; derive it from the fields in the new code, and')
+  refuse(
+    lost.filter(([how]) => how === 'hidden'),
+    'no upgrade can reach that, since a closure, a proxy or a symbol hides it; keep it in a field or at the top level, and',
+  )
+  if (!home.isOwn && Reflect.get(classes.get('default') ?? {}, 'sleeps') === true)
+    refuse(lost, 'objects that sleep share no variables; first upgrade to a class that keeps it in a field, or')
+  for (const change of lost) for (const [holder] of holdersOf(change)) holders.add(holder)
+}
+
+/** This program's object for one that the former top level had made. A field keeps a copy of one that the new code has changed. */
+export function objectAt([path, contents]: Place): object | undefined {
+  const own = slotAt(path)?.get()
+  return isObject(own) && (contents === null ? holders.has(own) : contentsAsText(own) === contents) ? own : undefined
+}
+
+/** Call this when the values have their content. @returns each value, with the words for it if a part of it could not be carried. */
+export function takeVariables(
+  { variables = [] }: Header,
+  values: readonly unknown[],
+): (readonly [{ readonly what: string; readonly remedy: string; readonly isVariable: true }, Fields])[] {
+  const listed = staticList('startsOver')
+  const taken = variables.flatMap((change, at) =>
+    change[0] === 'library' || startsOver(change[1], listed) ? [] : [[change, values[at]] as const],
+  )
+  refuse(
+    taken.flatMap(([change, value]) => (value instanceof Lost || put(change, value) ? [] : [change])),
+    'the new code lacks it, has frozen it, or begins it in a way that its contents do not fit; keep it as it was, and export it if no code uses it, or',
+  )
+  return taken.flatMap(([[, path], value]) =>
+    isObject(value)
+      ? [[{ what: `the variable ${labelOf(path)}`, remedy: remedyFor([path]), isVariable: true }, Object(value)] as const]
+      : [],
+  )
+}
+
+/** @returns false if the new program has no place for the value. */
+function put([how, path]: Change, value: unknown): boolean {
+  const slot = slotAt(path)
+  if (how === 'delete') return slot?.delete() ?? true
+  if (slot === undefined || (how !== 'add' && !slot.exists)) return false
+  const fresh = slot.get()
+  // It holds nothing new if it shows what the new code has made.
+  if (how === 'cached') return shownBy(fresh) === shownBy(value)
+  noted.kept.add(nameOf(path))
+  if (how === 'fill') {
+    if (!isObject(fresh) || kindOf(fresh) !== kindOf(value) || (Array.isArray(fresh) && Object.isFrozen(fresh))) return false
+    carryItems(fresh, Object(value))
+    return Boolean(Object.assign(fresh, value))
+  }
+  if (endedTimers.has(value) || (timers.has(fresh) && typeof (value ?? 0) === 'number')) return true
+  const was = kindOf(value)
+  const is = kindOf(fresh)
+  if (was !== undefined && is !== undefined && was !== is) {
+    noted.mistyped.add(nameOf(path))
+    noted.warnings.add(`${labelOf(path)} is still ${was}, although the new code begins it as ${is}`)
+  }
+  const entries = how === 'add' ? slotAt([path[0], path[1], path[2], ...path.slice(3, -1).map(String)])?.get() : undefined
+  return !(entries instanceof Map || entries instanceof Set || Array.isArray(entries)) && slot.set(value)
+}
+
+/** The name of a variable, or of a static field with its class. */
+function nameOf(path: Path): string {
+  const [name, place, isOnly, key] = path
+  const isClass = place === '' ? /^([A-Z]|default$)/.test(name) : typeof slotAt([name, place, isOnly])?.get() === 'function'
+  return (isClass || name === 'globalThis') && key !== undefined ? `${name}.${key}` : name
+}
+
+const namesOf = (paths: readonly Path[]): string[] => [...new Set(paths.map(nameOf))].slice(0, MOST_NAMED)
+
+const listing = (paths: readonly Path[]): string => `\`static startsOver = ['${namesOf(paths).join(`', '`)}']\``
+
+const remedyFor = (paths: readonly Path[]): string => `let it start over with ${listing(paths)} in the new class`
+
+function refuse(changes: readonly Change[], why: string): void {
+  const paths = changes.map(([, path]) => path)
+  if (paths.length > 0) throw new Error(`it would lose what has changed in ${namesOf(paths).join(', ')}: ${why} ${remedyFor(paths)}`)
+}

@@ -1,9 +1,9 @@
 // What the program wants done outside waits here until its result has come. The node asks for it with a request, so that an effect leaves
 // the program as an answer does: only when the state that asked for it is durable.
-import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, noEffectsAnswer } from '@dwcp/interface'
+import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, MAX_MESSAGE_BYTES, noEffectsAnswer } from '@dwcp/interface'
 import type { Failure } from '../src/messages/failure.js'
 import { withMembers } from '../src/messages/stand-in.js'
-import { readValue, writeValue } from '../src/messages/values.js'
+import { readValue, writeWithin } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
 import { calleeFrames, isToRepeat } from './call-results.js'
 import { answer, blame, chainStart, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
@@ -158,14 +158,14 @@ export function dropEffect(id: number): Held | undefined {
 }
 
 export function effects(): object {
-  return standIn([], (name, args) => perform({ kind: 'function', name }, utf8(writeValue(args))))
+  return standIn([], (name, args) => perform({ kind: 'function', name }, utf8(writeWithin(args, MAX_MESSAGE_BYTES))))
 }
 
 export function program(workload: unknown, object: unknown = ''): object {
   if (typeof workload !== 'string' || typeof object !== 'string')
     throw new TypeError('the names of a workload and of an object are strings')
   return standIn([workload, object], (method, args) => {
-    const call = writeValue([object, method, ...args]).replace(/^J/, CLASS_REQUEST.plainCall)
+    const call = writeWithin([object, method, ...args], MAX_MESSAGE_BYTES).replace(/^J/, CLASS_REQUEST.plainCall)
     return perform({ kind: 'call', workload, object }, utf8(`${call}\0${chainStart()}`))
   })
 }

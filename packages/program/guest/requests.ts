@@ -1,7 +1,7 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
 
-import { BODY_METHOD, CLASS_REQUEST, SOCKETS_METHOD } from '@dwcp/interface'
-import { readValue, toJson, writeValue } from '../src/messages/values.js'
+import { BODY_METHOD, CLASS_REQUEST, MAX_MESSAGE_BYTES, SOCKETS_METHOD } from '@dwcp/interface'
+import { jsonWithin, readValue, writeWithin } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
 import { logError } from './console.js'
@@ -63,9 +63,10 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     if (kind === CLASS_REQUEST.http) serveHttp(held, list, body)
     else if (kind === CLASS_REQUEST.visit) serveVisitor(held, list, body)
     else {
+      const isJson = kind === CLASS_REQUEST.jsonCall
       const result = callMethod(objectToCall(held, list[0], list[1]), list[1], list.slice(2))
       whenDone(held, result, (value) =>
-        answer(held, kind === CLASS_REQUEST.jsonCall && value !== undefined ? `J${toJson(value)}` : writeValue(value)),
+        answer(held, isJson && value !== undefined ? `J${jsonWithin(value, MAX_MESSAGE_BYTES)}` : writeWithin(value, MAX_MESSAGE_BYTES)),
       )
     }
     if (held.ticket === -1) answerInThisTurn(held)

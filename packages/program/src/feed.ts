@@ -1,4 +1,4 @@
-import { writeValue } from './messages/values.js'
+import { writeWithin } from './messages/values.js'
 
 /** The options of a {@link Feed}. @public */
 export interface FeedOptions {
@@ -71,7 +71,7 @@ export class Feed<Event = unknown> {
 
   /** Adds a copy of the event. @throws TypeError if it is not data, and RangeError if it takes more than 262,144 characters. */
   push(event: Event): void {
-    const text = writeValue(event)
+    const text = writeWithin(event, MAX_EVENT_LENGTH)
     if (text.length > MAX_EVENT_LENGTH) throw new RangeError(`the event takes ${text.length} characters; ${MAX_EVENT_LENGTH} are allowed`)
     Feed.renumber(this)
     this.texts[this.next++ % this.keep] = text

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { effects, program } from '../src/index.ts'
 import * as wire from '../src/wire.ts'
-import { buildClass, Host } from './host.ts'
+import { buildClass, buildText, Host } from './host.ts'
 
 const module = await buildClass('everything', { maxSteps: 500_000, maxHeapBytes: 16 << 20 })
 const lines = readFileSync(new URL('classes/everything.ts', import.meta.url), 'utf8').split('\n')
@@ -34,6 +34,25 @@ describe('a call', () => {
   test('with a value of Temporal, which the engine lacks, is refused by that name', () => {
     const day = Object.create({ [Symbol.toStringTag]: 'Temporal.PlainDate', toString: () => '2030-01-01' })
     expect(() => new Host(module).call('echo', day)).toThrow('has no Temporal.PlainDate')
+  })
+
+  test('whose result is far too large is refused before that is written', async () => {
+    const host = new Host(
+      await buildText(`const long = (millions) => 'x'.repeat(1e4).repeat(100 * millions)
+      const make = {
+        text: () => long(50),
+        texts: () => Array.from({ length: 3 }, (_, at) => at + long(1)),
+        typed: () => [new Date(0), long(3)],
+        bytes: () => new Uint8Array(3e6),
+        near: () => long(2),
+      }
+      export default class { give(what) { return make[what]() } }`),
+    )
+    for (const encoding of ['typed', 'json'] as const) {
+      const give = (what: string) => () => wire.decodeResult(host.ask(wire.encodeCall({ method: 'give', args: [what], encoding })))
+      for (const what of ['text', 'texts', 'typed', 'bytes']) expect(give(what)).toThrow('more than 2097152 bytes, and 1048576 are allowed')
+      expect(give('near')).toThrow('the answer has 2000003 bytes')
+    }
   })
 
   test('sends no more of a buffer than its view', () => {

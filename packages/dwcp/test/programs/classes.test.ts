@@ -37,6 +37,10 @@ test('calls carry values with their types, errors with their lines, and end by t
 
   const error = { code: 'ERR_PROGRAM_THREW', name: 'RangeError', message: 'sold out', stack: expect.stringMatching(/shop\.ts:30:/) }
   await expect(shop.fail()).rejects.toMatchObject(error)
+  await expect(shop.echo(new Uint8Array(900_000))).rejects.toMatchObject({
+    code: 'ERR_WORKLOAD_LIMIT',
+    message: expect.stringContaining('bytes take a third more'),
+  })
   await expect(shop.echo(() => 1)).rejects.toThrow('only data can be sent')
   await expect(client.programs.call({ workload: 'shop' }, '_hidden', [])).rejects.toMatchObject({ code: 'ERR_PROGRAM_NO_MEMBER' })
   for (const object of [undefined, 'ann']) {
@@ -105,7 +109,10 @@ test('objects are spread over shards, which run, upgrade and end together, and n
   expect(await b.run(module, options)).toMatchObject({ isNew: false })
   await expect(a.run(module, { ...options, shards: 2 })).rejects.toThrow('shop exists with 3 shards')
   await expect(a.upgrade('shop', await loadWorkload('kv'))).rejects.toMatchObject({ code: 'ERR_CORE_UNSUPPORTED' })
-  await expect(client.program<Shop>('shop~1', 'ann').look()).rejects.toThrow('is a shard')
+  await expect(client.program<Shop>('shop~1', 'ann').look()).rejects.toMatchObject({
+    code: 'ERR_PROGRAM_BAD_REQUEST',
+    message: expect.stringContaining('is a shard'),
+  })
   await b.end('shop~1')
   const reached = await Promise.allSettled(NAMES.map((name) => client.program<Shop>('shop', name).look()))
   // Stored objects depend on the shard that each name has.

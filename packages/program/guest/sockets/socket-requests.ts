@@ -2,7 +2,7 @@
 
 import { CLASS_ANSWER, isLinkRequest, type SocketOrder, type SocketRequest } from '@dwcp/interface'
 import { Feed } from '../../src/feed.js'
-import { readValue, writeValue } from '../../src/messages/values.js'
+import { readValue, writeWithin } from '../../src/messages/values.js'
 import { fromBase64 } from '../bytes.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from '../calls.js'
 import { oldestOf, onPush } from '../feeds.js'
@@ -180,7 +180,7 @@ function call(session: Session, link: Link, order: SocketOrder & { 0: 'call' }):
     if (!Array.isArray(args)) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'the arguments of a call must be a list')
     if (method === 'closed') throw new Refusal('ERR_PROGRAM_NO_MEMBER', 'a client cannot call closed()')
     whenDone(held, callMethod(session.target, method, args), (value) => {
-      const text = writeValue(value)
+      const text = writeWithin(value, MAX_RESULT_LENGTH)
       if (text.length > MAX_RESULT_LENGTH)
         throw new RangeError(`the result takes ${text.length} characters; ${MAX_RESULT_LENGTH} are allowed`)
       answer(held, text)

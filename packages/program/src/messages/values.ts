@@ -14,8 +14,15 @@ interface Kinds {
   URL: URL
 }
 
+/** The least that the parts of a value so far take as text. */
+interface Tally {
+  length: number
+}
+
 /** Deeper values take the slower encoding, which also finds cycles. */
 const PLAIN_DEPTH = 8
+/** A value that is past its limit by less than this factor is written, so that its refusal can name its size. */
+const SLACK = 2
 const ERRORS = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError]
 const INDEX = /^(0|[1-9]\d*)$/
 /** Begins the last entry of a list that has extras. Nothing refers to that entry, so older readers pass it over. */
@@ -58,22 +65,26 @@ const OPERATIONS: Partial<typeof defaultParseOperations> = {
 const revived = new WeakMap<object, object>()
 
 /** Whether JSON carries the value as it is. An object that occurs twice arrives as two. */
-function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
+function isPlain(value: unknown, tally: Tally, depth: number = PLAIN_DEPTH): boolean {
+  tally.length += typeof value === 'string' ? value.length : 1
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0)
   if (typeof value !== 'object' || depth === 0) return false
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype !== Object.prototype && prototype !== Array.prototype) return false
-  for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, depth - 1)) return false
+  for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, tally, depth - 1)) return false
   return !Array.isArray(value) || Object.values(value).length === value.length
 }
 
 /** Writes a value so that it arrives with its type. An instance of a class arrives as its fields, or else as its `toJSON` gives it. */
-export function writeValue(value: unknown): string {
+export const writeValue = (value: unknown): string => writeWithin(value, Number.POSITIVE_INFINITY)
+
+/** Writing a huge value takes seconds, so this throws a RangeError for one that is far past the limit. The caller checks the exact length. */
+export function writeWithin(value: unknown, maxLength: number): string {
   if (value === undefined) return 'J'
-  if (isPlain(value)) return `J${JSON.stringify(value)}`
+  if (isPlainWithin(value, maxLength)) return `J${JSON.stringify(value)}`
   try {
-    return `D${writeTyped(value)}`
+    return `D${writeTyped(value, maxLength)}`
   } catch (cause) {
     if (!(isError(cause) && 'path' in cause)) throw explained(cause)
     const where = cause.path === '' ? '' : ` (at ${String(cause.path)})`
@@ -100,26 +111,54 @@ export function readValue(text: string): unknown {
  * @throws TypeError for a value that contains itself, and RangeError for one that is nested too deeply.
  */
 export function toJson(value: unknown): string {
+  return jsonWithin(value, Number.POSITIVE_INFINITY)
+}
+
+/** It is to {@link toJson} what {@link writeWithin} is to {@link writeValue}. */
+export function jsonWithin(value: unknown, maxLength: number): string {
+  const count = counter(maxLength)
+  // Bytes are counted as the list that they become.
+  const counted = (key: string, one: unknown): unknown => (count(one, Object(ArrayBuffer.isView(one) && one).length), forJson(key, one))
   try {
-    return (isPlain(value) ? JSON.stringify(value) : JSON.stringify(value, forJson)) ?? 'null'
+    return (isPlainWithin(value, maxLength) ? JSON.stringify(value) : JSON.stringify(value, counted)) ?? 'null'
   } catch (cause) {
     throw explained(cause)
   }
 }
 
+function isPlainWithin(value: unknown, maxLength: number): boolean {
+  const tally = { length: 0 }
+  if (!isPlain(value, tally)) return false
+  checkLength(tally.length, maxLength)
+  return true
+}
+
+/** Hears of each part of a value while that is written, and checks the length of its texts and bytes so far. */
+function counter(maxLength: number): (value: unknown, more?: number) => void {
+  let length = 0
+  return (value, more = 0) => {
+    length += more + (typeof value === 'string' ? value.length : value instanceof ArrayBuffer ? value.byteLength : 0)
+    checkLength(length, maxLength)
+  }
+}
+
+function checkLength(length: number, maxLength: number): void {
+  if (length > SLACK * maxLength)
+    throw new RangeError(`the value takes more than ${SLACK * maxLength} bytes, and ${maxLength} are allowed; send it in parts`)
+}
+
 /** devalue leaves out the named properties of an array and the `cause` of an error. These extras follow the value, in a map. */
-function writeTyped(value: unknown): string {
+function writeTyped(value: unknown, maxLength: number): string {
   const extras = new Map<unknown, Map<string, unknown>>()
   const note = (one: unknown): void => {
     const keys = extraKeysOf(one)
     if (keys.length > 0) extras.set(one, new Map(keys.map((key) => [key, Object(one)[key]])))
   }
-  const reducers = { note, ...REDUCERS }
-  const text = stringify(value, reducers)
+  const text = stringify(value, { count: counter(maxLength), note, ...REDUCERS })
   if (extras.size === 0) return text
   extras.clear()
   try {
-    const [pair, ...entries] = JSON.parse(stringify([value, extras], reducers))
+    const [pair, ...entries] = JSON.parse(stringify([value, extras], { note, ...REDUCERS }))
     return JSON.stringify([entries[0], ...entries, [EXTRAS, ...pair]])
   } catch {
     // An error whose cause is a socket has always been sent.

@@ -70,7 +70,9 @@ test.each([
   ['neither', `connection: close\r\n\r\n${BODY}`],
 ])('a reader gets the end of a body with %s, although the server has closed the connection meanwhile', async (_name, rest) => {
   const closed = Promise.withResolvers()
-  const server = createTcpServer((socket) => socket.on('close', closed.resolve).once('data', () => socket.end(`HTTP/1.1 200 OK\r\n${rest}`)))
+  const server = createTcpServer((socket) =>
+    socket.on('close', closed.resolve).once('data', () => socket.end(`HTTP/1.1 200 OK\r\n${rest}`)),
+  )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => void server.close())
   const body = await bodyOf(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`, ['127.0.0.1'])

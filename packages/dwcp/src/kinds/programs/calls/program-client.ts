@@ -9,7 +9,7 @@ import {
   sleep,
   withoutUndefined,
 } from '@dwcp/base'
-import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, isDwcpError, MAX_MESSAGE_BYTES, type WorkloadId } from '@dwcp/interface'
 import {
   decodeFeedEvents,
   decodeResult,
@@ -41,7 +41,9 @@ export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownSha
       checkArray('args', args)
       const { encoding } = options
       if (encoding !== undefined) checkOneOf('encoding', encoding, ['typed', 'json'])
-      return decodeResult(await router.send(target, encodeCall({ object: target.object, method, args, encoding }), options))
+      const request = encodeCall({ object: target.object, method, args, encoding })
+      const answer = router.send(target, request, options)
+      return decodeResult(await (request.length > MAX_MESSAGE_BYTES ? answer.catch(explainSize) : answer))
     },
     async fetch(target, request, options = {}) {
       checkMember(target, 'fetch', options)
@@ -117,6 +119,13 @@ export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownSha
     return standInOf((name) => memberOf(programs, { target, name }, options))
   }
   return { program, programs }
+}
+
+/** The size that a node names is not that of the arguments. */
+function explainSize(error: unknown): never {
+  if (!isDwcpError(error, 'ERR_WORKLOAD_LIMIT')) throw error
+  const why = 'a call travels as text, in which bytes take a third more: send it in parts, or as the body of a fetch'
+  throw new DwcpError(error.code, `${error.message}; ${why}`, { details: error.details })
 }
 
 /** An id that is an object must not pass for options, or all ids would lead to the main object. */

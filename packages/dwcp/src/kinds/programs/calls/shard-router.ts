@@ -58,7 +58,7 @@ export class ShardRouter {
     const { workload, object, payload } = request
     if (object === '') return (await this.#requester.request(workload, payload, options)).payload
     if (count > 1 && isLaterShard(workload))
-      throw new RangeError(`${workload} is a shard: name its program, and the object finds its shard`)
+      throw new DwcpError('ERR_PROGRAM_BAD_REQUEST', `${workload} is a shard: name its program, and the object finds its shard`)
     const shard = shardName(workload, shardOf(object, count))
     let now: number | undefined
     try {

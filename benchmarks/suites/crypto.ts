@@ -46,7 +46,8 @@ function signerCase(name: string, metrics: readonly string[], measure: (signer: 
     name,
     metrics: metrics.map((metric) => ({ name: metric, unit: 'ms', better: 'lower', exact: false })),
     runs: 5,
-    warmups: 2,
+    // V8 optimizes the engine only after some time of work, and a run of signatures takes milliseconds.
+    warmups: metrics.includes('sign') ? 150 : 2,
     async open() {
       const stage = new Stage()
       const inClass = (await stage.client(await stage.node('signer'))).program<Signer>('store')

@@ -18,6 +18,7 @@ export const HASHES = {
 } as const
 export type Hash = keyof typeof HASHES
 
+const HASH_NAMES: readonly Hash[] = ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']
 const FORMATS = ['raw', 'spki', 'pkcs8', 'jwk'] as const
 const USAGES = ['encrypt', 'decrypt', 'sign', 'verify', 'deriveKey', 'deriveBits', 'wrapKey', 'unwrapKey']
 
@@ -34,14 +35,16 @@ export function refuse(what: string): never {
 export function algorithmOf<Name extends string>(value: unknown, names: readonly Name[]): Algorithm<Name> {
   const given: Algorithm['given'] = isObject(value) ? Object(value) : { name: value ?? String(value) }
   const asked = textOf(given['name'], 'name')
-  const name = names.find((one) => one.toUpperCase() === asked.toUpperCase())
+  const spellings: readonly string[] = names
+  // Most callers spell it as the standard does, and the search takes a tenth of a signature's time.
+  const name = names[spellings.indexOf(asked)] ?? names.find((one) => one.toUpperCase() === asked.toUpperCase())
   if (name !== undefined) return { name, given }
   if (/^(Ed|X)448$/i.test(asked)) refuse(`use ${asked}; it has Ed25519 and X25519`)
   return fail('NotSupported', `the algorithm "${asked}" is not one of ${names.join(', ')}`)
 }
 
 export function hashOf(value: unknown): Hash {
-  return algorithmOf(required(value, 'hash'), ['SHA-1', 'SHA-256', 'SHA-384', 'SHA-512']).name
+  return algorithmOf(required(value, 'hash'), HASH_NAMES).name
 }
 
 export const textOf = (value: unknown, what: string): string => toText(required(value, what))

@@ -69,7 +69,9 @@ export function cryptoKeyOf({ type, bytes, name, hash, namedCurve, usages, extra
 export function keyOf(value: unknown, what: string): Key {
   const stored = storedKeys.get(Object(value))
   if (stored === undefined) throw new TypeError(`"${what}" must be a CryptoKey`)
-  const [format, base64, { name, hash, namedCurve }, usages, extractable = true] = stored[4] === undefined ? fromFormer(stored) : stored
+  // An iterator would take longer.
+  const { 0: format, 1: base64, 2: algorithm, 3: usages, 4: extractable = true } = stored[4] === undefined ? fromFormer(stored) : stored
+  const { name, hash, namedCurve } = algorithm
   return { type: TYPES[format], bytes: fromBase64(base64), name, hash: hash && hashOf(hash), namedCurve, usages, extractable }
 }
 

@@ -15,6 +15,7 @@ export interface Scheme {
 /** That is a signature of the longest RSA key. */
 export const MAX_RESULT_BYTES = 512
 const MAX_DATA_BYTES = 128 << 20
+const SPACE = 0x20
 const NO_DATA = new Uint8Array(0)
 
 /** @returns undefined if OpenSSL does not take the key or the options. */
@@ -29,12 +30,14 @@ export function askOpenSsl(
   // The builder and upgrades notice randomness by this, and refuse it where a result must be the same each time.
   if (operation === 'sign' && (name === 'ECDSA' || saltLength !== undefined)) crypto.getRandomValues(new Uint8Array(1))
   const kind = namedCurve ?? (name.startsWith('RSA') ? 'RSA' : name)
-  const list = JSON.stringify([operation, kind, type, toBase64(bytes), hash, saltLength, signature && toBase64(signature)])
+  const signed = signature === undefined ? '' : `,"${toBase64(signature)}"`
+  // No item needs an escape, and `JSON.stringify` would take as long as verifying.
+  const head = utf8(`["${operation}","${kind}","${type}","${toBase64(bytes)}",${hash ? `"${hash}"` : null},${saltLength ?? null}${signed}]`)
   // The result takes the place of the request, which must be long enough for it.
-  const head = utf8(list.padEnd(MAX_RESULT_BYTES))
-  const request = new Uint8Array(head.length + 1 + data.length)
+  const headBytes = Math.max(head.length, MAX_RESULT_BYTES)
+  const request = new Uint8Array(headBytes + 1 + data.length).fill(SPACE, head.length, headBytes)
   request.set(head)
-  request.set(data, head.length + 1)
+  request.set(data, headBytes + 1)
   const length = host(CRYPTO, request.buffer)
-  return length === 0 ? undefined : request.slice(0, length)
+  return length === 0 ? undefined : new Uint8Array(request.buffer.slice(0, length))
 }

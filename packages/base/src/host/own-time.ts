@@ -13,9 +13,12 @@ const STEPS = 20
 export interface Stopwatch {
   /** The time since the start or the last `reset`, without stalls. */
   readonly elapsedMs: number
+  /** The same time with the stalls, and with what `reset` was given. */
+  readonly wholeMs: number
   /** False while the process is starved, until the silence has lasted {@link DEFERRAL_MS_MAX} with the stalls before the latest. */
   readonly mayJudge: boolean
-  reset(): void
+  /** @param earlierMs - For how long another detector has already found this silence. The verdict is put off that much less. */
+  reset(earlierMs?: number): void
   /** Whether so much time has elapsed, and the process may judge. */
   hasReached(limitMs: number): boolean
 }
@@ -80,18 +83,24 @@ export class OwnTime implements Clock {
 
   stopwatch(): Stopwatch {
     let startMs = this.#read()
+    let silentSinceMs = startMs
     let stalledBeforeMs = this.#stalledMs
     const elapsedMs = (): number => this.#read() - startMs - (this.#stalledMs - stalledBeforeMs)
-    const mayJudge = (): boolean => !this.isStarved || this.#stalledAtMs - startMs >= DEFERRAL_MS_MAX
+    const mayJudge = (): boolean => !this.isStarved || this.#stalledAtMs - silentSinceMs >= DEFERRAL_MS_MAX
+    const wholeMs = (): number => this.#read() - silentSinceMs
     return {
+      get wholeMs() {
+        return wholeMs()
+      },
       get elapsedMs() {
         return elapsedMs()
       },
       get mayJudge() {
         return mayJudge()
       },
-      reset: () => {
+      reset: (earlierMs = 0) => {
         startMs = this.#read()
+        silentSinceMs = startMs - earlierMs
         stalledBeforeMs = this.#stalledMs
       },
       hasReached: (limitMs) => elapsedMs() >= limitMs && mayJudge(),

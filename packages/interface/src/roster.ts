@@ -18,6 +18,8 @@ export interface Roster {
   onChange(listener: (member: RosterEntry) => void): Disposable
   /** The few members to which this node stays connected anyway. Together they connect the fleet. It is the same array until they change. */
   neighbours?(): readonly NodeId[]
+  /** For how long a member has failed its probes, also while the verdict is put off. It is 0 for one that answers. */
+  doubtedMs?(id: NodeId): number
 }
 
 /** Signs in this node's name, and verifies what other nodes have signed, whoever has relayed it. Nodes without TLS have none. */

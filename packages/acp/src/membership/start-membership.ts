@@ -119,6 +119,10 @@ class SwimMembership implements Membership {
     return this.#swim.neighbours
   }
 
+  doubtedMs(id: NodeId): number {
+    return this.#swim.doubtedMs(id)
+  }
+
   member(id: NodeId): Member | undefined {
     return this.#members.get(id)
   }

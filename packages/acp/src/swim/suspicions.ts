@@ -68,6 +68,10 @@ export class Suspicions {
     return this.#open.has(id)
   }
 
+  silenceOf(id: NodeId): Stopwatch | undefined {
+    return this.#open.get(id)?.silence
+  }
+
   isNews(accusation: Accusation): boolean {
     const { id, incarnation, accuser } = accusation
     const entry = this.#table.get(id)

@@ -138,6 +138,11 @@ export class Swim {
     return isBusy ? undefined : Math.max(0, this.#nextIntervalMs - this.#context.nowMs)
   }
 
+  /** For how long a member has been in doubt, be it accused or spared. It is 0 for any other. */
+  doubtedMs(id: NodeId): number {
+    return (this.#suspicions.silenceOf(id) ?? this.#spared.get(id))?.wholeMs ?? 0
+  }
+
   tick(): void {
     this.advance()
     this.#maySpread = true
@@ -232,7 +237,7 @@ export class Swim {
       const isPressing = rumour.hasLeft || this.#suspicions.isAccused(rumour.id)
       this.#suspicions.refute(rumour)
       if (this.#table.put(rumour)) this.#passOn(rumour, from, isPressing)
-    } else if (this.#suspicions.add(rumour)) {
+    } else if (this.#suspicions.add(rumour, this.#spared.get(rumour.id))) {
       this.#passOn(rumour, from, true)
       this.#probes.probe(rumour.id)
     }

@@ -73,6 +73,8 @@ export interface DurableParts {
     hasFailedDisk(node: NodeId): boolean
     /** Whether membership has declared the node gone, or does not know it. */
     isGone(node: NodeId): boolean
+    /** For how long it has failed the probes of membership, or 0. */
+    doubtedMs(node: NodeId): number
     isHidden(node: NodeId): boolean
     isUntrusted(node: NodeId): boolean
     /** Throws unless this node keeps replicas for that one. */

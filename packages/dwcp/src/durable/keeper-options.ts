@@ -53,7 +53,11 @@ export function keeperOptions(
     isOldCopy,
     inQueue: (workload, copy, { isUrgent, signal }) => queue.run(workload, copy, signal, isUrgent ? 'call' : 'healing'),
     findsModules: (node) => peers.supports(node, 'named-modules'),
-    membership: { canRest: (node) => peers.supports(node, 'resting-replicas'), isGone: (node) => peers.isGone(node) },
+    membership: {
+      canRest: (node) => peers.supports(node, 'resting-replicas'),
+      isGone: (node) => peers.isGone(node),
+      doubtedMs: (node) => peers.doubtedMs(node),
+    },
     members: () => membersOf(group),
     onWaiting(workload, reason) {
       const message = `${workload} does not resume after a restart, because ${reason}`

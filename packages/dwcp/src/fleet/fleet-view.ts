@@ -246,6 +246,10 @@ export class FleetView implements Disposable {
     return (this.#parts.membership.member(node)?.state ?? 'gone') !== 'gone'
   }
 
+  doubtedMs(node: NodeId): number {
+    return this.#parts.membership.doubtedMs?.(node) ?? 0
+  }
+
   metadata(node: NodeId): NodeMetadata | undefined {
     const member = this.#parts.membership.member(node)
     return node === this.#self ? this.#parts.ownMetadata() : member && parseMetadata(member.metadata)

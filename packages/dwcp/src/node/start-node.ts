@@ -284,6 +284,7 @@ async function openParts(
     hasFailedDisk: (peer) => (peer === id ? diskWatch.fault : fleet.view.metadata(peer)?.disk) === 'failed',
     labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
     isGone: (peer) => !fleet.view.isMember(peer),
+    doubtedMs: (peer) => fleet.view.doubtedMs(peer),
     isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),
     isAsleep: (workload) => fleet.view.holders(workload).some(({ durable }) => durable?.isAsleep),

@@ -64,6 +64,8 @@ export interface KeepersOptions {
     /** Whether another node has this option too. */
     canRest(node: NodeId): boolean
     isGone(node: NodeId): boolean
+    /** For how long a node has failed its probes, whether or not that has led to a verdict. It is 0 for one that answers. */
+    doubtedMs?(node: NodeId): number
   }
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
   readonly members?: () => readonly NodeId[]
@@ -88,7 +90,7 @@ export interface KeepersOptions {
 /** Measures a silence without the stalls of this process. A starved process puts the verdict off. */
 export interface Stopwatch {
   readonly elapsedMs: number
-  reset(): void
+  reset(earlierMs?: number): void
   hasReached(limitMs: number): boolean
 }
 

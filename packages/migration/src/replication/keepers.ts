@@ -1,4 +1,4 @@
-import { checkFields, checkFunction, DEFERRAL_MS_MAX, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
+import { checkFields, checkFunction, GRACE_MS, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
 import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
 import { readFrames } from '../engine/pages/state-framing.js'
 import type { KeepersContext, KeepersOptions } from './context.js'
@@ -12,8 +12,8 @@ export type { KeepersStatus }
 
 /** The copies on the disk are listed at every so many heartbeats. A node may have thousands. */
 const TICKS_PER_LISTING = 4
-/** Even while all workloads rest, they are reviewed this often, in case the node has not reported a change. That sends no message. */
-const REVIEW_MS = DEFERRAL_MS_MAX
+/** Even while all workloads rest, they are reviewed this often, since starved membership reports no change. That sends no message. */
+const REVIEW_MS = GRACE_MS
 
 /** Most of these are first used by a timer, where a missing one would end the process. */
 const REQUIRED = {

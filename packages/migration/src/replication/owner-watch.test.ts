@@ -10,6 +10,8 @@ interface Story {
   /** Absent if the workload is awake. */
   readonly wakesInMs?: number
   readonly goneAtMs?: number
+  /** When its first probe has failed. */
+  readonly doubtedAtMs?: number
   readonly calledAtMs?: number
   readonly disconnectedAtMs?: number
   readonly takeOverMs?: number
@@ -25,7 +27,7 @@ function takeOverAtMs(story: Story): number {
   const watch = new OwnerWatch({ clock, time })
   if (wakesInMs !== undefined) watch.rest(wakesInMs)
   for (let nowMs = 0; nowMs < 100_000; nowMs = clock.monotonicMs()) {
-    watch.review(nowMs >= goneAtMs)
+    watch.review(nowMs >= goneAtMs, Math.max(0, nowMs - (story.doubtedAtMs ?? NEVER)))
     if (nowMs === story.calledAtMs) watch.rouse()
     if (nowMs === story.disconnectedAtMs) watch.disconnected()
     if (watch.isOverdue({ settings: { takeOverMs } } as StoredWorkload, 0)) return nowMs
@@ -42,6 +44,7 @@ test.each<[string, Story, number]>([
   ['a sleeper whose owner nobody doubts', { wakesInMs: NEVER }, NEVER],
   ['a sleeper whose connection ends', { wakesInMs: NEVER, disconnectedAtMs: 9000 }, 9500],
   ['a sleeper whose node is gone', { wakesInMs: NEVER, goneAtMs: 4000 }, 4000 + GRACE_MS + 1000],
+  ['a sleeper whose node starved members spare', { wakesInMs: NEVER, doubtedAtMs: 3000, goneAtMs: 36_000, lateMs: 250 }, 30_500],
   ['a sleeper that is called', { wakesInMs: NEVER, calledAtMs: 9000 }, 11_250],
   ['a sleeper whose timer is due', { wakesInMs: 9000 }, 11_250],
   ['a sleeper that is called just before its node is gone', { wakesInMs: NEVER, goneAtMs: 3500, calledAtMs: 3000 }, 4000],

@@ -168,7 +168,8 @@ export class Standby {
 
   /** Ends the rest of a sleeper's copy if it is over, or no longer allowed. */
   review(): void {
-    this.#watch.review(this.#options.membership?.isGone(this.#grant.owner) === true)
+    const { membership } = this.#options
+    this.#watch.review(membership?.isGone(this.#grant.owner) === true, membership?.doubtedMs?.(this.#grant.owner))
     if (this.#watch.restsUntilMs !== undefined && !this.#mayRest) this.#watch.rouse()
   }
 

@@ -89,6 +89,7 @@ export class LazyDurable implements AsyncDisposable {
         whyCannotRun: (workload, node) => this.#fleet?.whyCannotRun(workload, node),
         hasFailedDisk: (node) => this.#fleet?.hasFailedDisk(node) ?? false,
         isGone: (node) => this.#fleet?.isGone(node) ?? true,
+        doubtedMs: (node) => this.#fleet?.doubtedMs(node) ?? 0,
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
         requireOwner: this.#parts.requireOwner,

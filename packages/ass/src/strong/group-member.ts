@@ -64,7 +64,6 @@ export class GroupMember implements Disposable {
   async readBarrier(signal: AbortSignal): Promise<void> {
     await this.#lastUnconfirmed
     await this.#log.read(new Uint8Array(0), { signal })
-    await this.#waitForMembers(1, signal)
   }
 
   async write(write: StrongWrite, signal: AbortSignal): Promise<void> {
@@ -112,14 +111,14 @@ export class GroupMember implements Disposable {
     if (this.#machine.maps.size > 0) return
     const { closing } = this.#options
     await this.#log.read(new Uint8Array(0), { signal: closing })
-    await this.#waitForMembers(COMMAND_VERSION, closing)
+    await this.#waitForMembers(closing)
   }
 
   /** The first command would stop every member that lacks the machine, even one that came after the group agreed on the version. */
-  async #waitForMembers(version: number, signal: AbortSignal): Promise<void> {
+  async #waitForMembers(signal: AbortSignal): Promise<void> {
     for (let waitedMs = 0; this.#machine.maps.size === 0; waitedMs += POLL_MS) {
       const outdated = this.#group.outdated?.() ?? []
-      if (outdated.length === 0 && this.#log.version >= version) return
+      if (outdated.length === 0 && this.#log.version >= COMMAND_VERSION) return
       if (waitedMs >= AGREEMENT_MS) {
         const who = outdated.length > 0 ? `upgrade ${outdated.join(', ')}` : 'upgrade those that do not, and start those that are down'
         const message = `strong state can begin only when all members of the group run a version of DWCP that has it: ${who}`

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
-import { openState, type State, type StateGroup, type StateOptions, type SystemState } from '@dwcp/ass'
+import { openState, type State, type StateOptions, type SystemState } from '@dwcp/ass'
 import { isDistinctFileName } from '@dwcp/base'
 import type { EvidenceSink, MessageTransport, NodeId } from '@dwcp/interface'
 import { membersOf } from '../membership/group-members.js'
@@ -12,8 +12,7 @@ export interface NodeStateOptions
   readonly fleet: string
   /** The cluster that this node recovers from, whose values it takes along. */
   readonly formerFleet?: string | undefined
-  /** `sessionStats` gives something while a session with the node is open. */
-  readonly transport: MessageTransport & { sessionStats(node: NodeId): unknown }
+  readonly transport: MessageTransport
   readonly group?: Group | undefined
   readonly isV1: () => boolean
   readonly reputation: EvidenceSink & { suspect(node: NodeId): void }
@@ -32,7 +31,7 @@ export async function openNodeState(options: NodeStateOptions): Promise<NodeStat
     ...options,
     directory: directoryOf(dataDirectory, fleet),
     formerDirectory: formerFleet && directoryOf(dataDirectory, formerFleet),
-    group: group && stateGroup(group, options),
+    group: group && { log: group, members: () => membersOf(group) },
     pushesEverything: isV1,
     // The proof itself travels and is stored as a record of the state.
     onExcluded: (accused) => reputation.report({ accused, kind: 'state-equivocation', items: [] }),
@@ -47,17 +46,3 @@ export async function openNodeState(options: NodeStateOptions): Promise<NodeStat
 /** Each fleet has a directory of its own, because records are signed for one fleet and the nodes of another would refuse them. */
 const directoryOf = (dataDirectory: string, fleet: string): string =>
   join(dataDirectory, 'state', /^\w[\w.-]{0,62}$/.test(fleet) && isDistinctFileName(fleet) ? fleet : hash('sha256', fleet))
-
-function stateGroup(group: Group, { roster, transport }: NodeStateOptions): StateGroup {
-  const gossips = (member: NodeId): boolean => roster.members().some(({ id, state }) => id === member && state !== 'gone')
-  return {
-    log: group,
-    members: () => membersOf(group),
-    // Gossip and strong state came with the same version, so a member that is connected and does not gossip has neither.
-    // All members of a PBFT group have both, and one that does not gossip there may be excluded for lying.
-    outdated: () =>
-      group.status().protocol === 'pbft'
-        ? []
-        : membersOf(group).filter((member) => transport.sessionStats(member) !== undefined && !gossips(member)),
-  }
-}

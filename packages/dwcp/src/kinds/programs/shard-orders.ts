@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { KeyedSerialQueue, messageOf } from '@dwcp/base'
+import { KeyedSerialQueue, messageOf, settleEach, valuesOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { moduleTraits } from '@dwcp/migration/host'
 import type { NodeFleet } from '../../fleet/fleet-types.js'
@@ -7,7 +7,7 @@ import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.j
 import { shardedModule } from '../../workloads/shard-count.js'
 import type { Runnable } from '../run-spec.js'
 import type { ShardRouter } from './calls/shard-router.js'
-import { isLaterShard, laterShards } from './calls/shards.js'
+import { isLaterShard, isShardDown, laterShards } from './calls/shards.js'
 
 interface ShardOrderParts {
   readonly starter: { run(what: Runnable, options: RunOptions): Promise<StartedWorkload> }
@@ -21,7 +21,7 @@ interface ShardOrderParts {
   readonly isAway: (workload: WorkloadId) => boolean
 }
 
-/** Starts, upgrades and ends all shards of a program, one after the other. An order that fails half-way is completed by giving it again. */
+/** Starts, upgrades and ends all shards of a program. It goes on past one that is down, and giving the order again completes it. */
 export class ShardOrders {
   readonly #parts: ShardOrderParts
   readonly #upgrades = new KeyedSerialQueue<WorkloadId>()
@@ -44,6 +44,7 @@ export class ShardOrders {
       throw new DwcpError('ERR_CORE_OTHER_PROGRAM', message, { details: { workload: id, shards: found } })
     }
     const started = [id]
+    const failures: unknown[] = []
     for (const shard of laterShards(id, count)) {
       try {
         await starter.run(module, { ...options, id: shard })
@@ -51,9 +52,11 @@ export class ShardOrders {
       } catch (error) {
         // Durable shards may have answered a client by now, so they stay.
         if (!durable) await Promise.allSettled(started.toReversed().map((name) => orders.end(name)))
-        throw explained(error, `${shard} could not start`, durable ? `run ${id} again to start the rest` : `${id} was ended again`)
+        failures.push(explained(error, `${shard} could not start`, durable ? `run ${id} again to start the rest` : `${id} was ended again`))
+        if (!durable || !isShardDown(error)) break
       }
     }
+    if (failures.length > 0) throw failures[0]
     return { ...first, shards: count }
   }
 
@@ -74,14 +77,14 @@ export class ShardOrders {
   async checkLater(workload: WorkloadId, count: number, module: Uint8Array): Promise<void> {
     const { sourceOf, tryUpgrade } = this.#parts
     const decided = [undefined, sourceOf(workload), moduleTraits(module).source]
-    for (const shard of laterShards(workload, count)) {
-      if (decided.includes(sourceOf(shard))) continue
-      await tryUpgrade(shard, module).catch((error: unknown) => {
+    const undecided = laterShards(workload, count).filter((shard) => !decided.includes(sourceOf(shard)))
+    const check = (shard: WorkloadId): Promise<unknown> =>
+      tryUpgrade(shard, module).catch((error: unknown) => {
         // Any other failure is left to the upgrade itself, which can wait for work that a copy cannot.
         if (isDwcpError(error, 'ERR_WORKLOAD_VERSION'))
           throw explained(error, `${shard} runs other code than ${workload}`, 'no shard was changed')
       })
-    }
+    valuesOf(await settleEach(undecided, check))
   }
 
   /** The shards that have this code from an order that has failed half-way. A second upgrade would replace the state that a revert needs. */
@@ -102,13 +105,19 @@ export class ShardOrders {
     isDeclared: (shard: WorkloadId) => boolean,
   ): Promise<(UpgradeReport | undefined)[]> {
     const reports: (UpgradeReport | undefined)[] = []
+    const down = new Map<WorkloadId, unknown>()
     for (const shard of laterShards(workload, count)) {
-      const { upgrade } = await this.#parts.orders.upgrade(shard, module, { isDeclared: isDeclared(shard) }).catch((error: unknown) => {
-        throw explained(error, `${shard} could not be upgraded`, `only the shards before it run the new program: upgrade ${workload} again`)
-      })
-      reports.push(upgrade)
+      try {
+        reports.push((await this.#parts.orders.upgrade(shard, module, { isDeclared: isDeclared(shard) })).upgrade)
+      } catch (error) {
+        const remedy = `only the shards before it run the new program: upgrade ${workload} again`
+        if (!isShardDown(error)) throw explained(error, `${shard} could not be upgraded`, remedy)
+        down.set(shard, error)
+      }
     }
-    return reports
+    if (down.size === 0) return reports
+    const remedy = `the other shards run the new program: upgrade ${workload} again`
+    throw explained([...down.values()][0], `${[...down.keys()].join(', ')} could not be upgraded`, remedy)
   }
 
   /** The first shard ends last, since only it says how many there are. A node that may never come back does not keep it alive. */
@@ -119,15 +128,15 @@ export class ShardOrders {
   ): Promise<void> {
     const { isAway, orders } = this.#parts
     const away: WorkloadId[] = []
-    for (const shard of laterShards(workload, count)) {
-      await orders.end(shard, { reason }).catch((error: unknown) => {
+    const end = (shard: WorkloadId): Promise<unknown> =>
+      orders.end(shard, { reason }).catch((error: unknown) => {
         if (!isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD')) throw explained(error, `${shard} could not be ended`, `end ${workload} again`)
         if (isAway(shard)) away.push(shard)
       })
-    }
+    valuesOf(await settleEach(laterShards(workload, count), end))
     await endFirst()
     if (away.length === 0) return
-    const message = `${workload} has ended, except for shards on nodes that are gone: end ${away.join(', ')} when those are back`
+    const message = `${workload} has ended, except for shards on nodes that are gone: end ${away.sort().join(', ')} when those are back`
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workloads: away } })
   }
 }

@@ -1,8 +1,6 @@
 // What the operations share that do the same to each workload of a name.
+import { settleEach, valuesOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
-
-/** How many shards, or workloads of a `count`, get an order at the same time. */
-const AT_ONCE = 8
 
 /**
  * Does `work` for each workload of a name, and gives the results in their order. One that fails does not hold up the others, so giving the
@@ -15,12 +13,10 @@ export async function forEachWorkload<Result>(
   failure: string,
   work: (workload: WorkloadId) => Promise<Result>,
 ): Promise<readonly Result[]> {
-  const results: PromiseSettledResult<Result>[] = []
-  while (results.length < workloads.length)
-    results.push(...(await Promise.allSettled(workloads.slice(results.length, results.length + AT_ONCE).map(work))))
+  const results = await settleEach(workloads, work)
   const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []))
   const [cause] = errors
-  if (errors.length === 0) return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+  if (errors.length === 0) return valuesOf(results)
   if (!isDwcpError(cause) || errors.length === workloads.length) throw cause
   const message = `${errors.length} of the ${workloads.length} workloads of ${name} ${failure}: ${cause.message}`
   throw new DwcpError(cause.code, message, { cause, details: cause.details, retryable: cause.retryable })

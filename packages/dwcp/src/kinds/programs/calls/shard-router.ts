@@ -1,10 +1,10 @@
-import { SharedAbort, unlessAborted } from '@dwcp/base'
+import { LinkedAbort, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { Requester, WorkloadRequestOptions } from '../../../client/requester.js'
 import { setBounded } from '../../../links/bounded-map.js'
 import { countIn, UNKNOWN_COUNT, withCount } from '../../../workloads/shard-count.js'
 import type { ProgramTarget } from './program-types.js'
-import { isLaterShard, shardName, shardOf } from './shards.js'
+import { isLaterShard, MAX_SHARDS, shardName, shardOf } from './shards.js'
 
 /** The requests that wait for the number of a program's shards, in the order of their calls. */
 interface Lookup {
@@ -13,6 +13,8 @@ interface Lookup {
 }
 
 const DEFAULT_TIMEOUT_MS = 30_000
+/** When a shard has not told the number for this long, or for a quarter of a request's time, the next one is asked too. */
+const PATIENCE_MS = 1000
 
 /** Sends each request to the shard of its object. The first request for a named object learns how many shards there are. */
 export class ShardRouter {
@@ -50,6 +52,27 @@ export class ShardRouter {
     return count
   }
 
+  /** Asks the shard with this index, and the later ones while those before them are lost or silent. It fails as the first does. */
+  async #countOfAny(workload: WorkloadId, index: number, options: WorkloadRequestOptions): Promise<number> {
+    using asking = new LinkedAbort(options.signal)
+    const { timeoutMs = DEFAULT_TIMEOUT_MS } = options
+    const own = this.count(shardName(workload, index), { ...options, signal: asking.signal })
+    const wasLost = own.then(() => false, isLost)
+    const isDown = (await unlessLate(this.#clock, Math.min(PATIENCE_MS, timeoutMs / 4), wasLost)) ?? true
+    if (!isDown || isLaterShard(workload) || index + 1 === MAX_SHARDS) return await own
+    // Only the first shard is expected to appear. The absence of another says that there are no more.
+    const { isExpected: _isExpected, outlasts: _outlasts, ...plain } = options
+    const later = this.#countOfAny(workload, index + 1, { ...plain, signal: asking.signal }).then(
+      (count) => (count > index + 1 ? count : own),
+      () => own,
+    )
+    try {
+      return await Promise.race([later, wasLost.then((is) => (is ? later : own))])
+    } finally {
+      asking.abort()
+    }
+  }
+
   async #sendTo(
     count: number,
     request: { readonly workload: WorkloadId; readonly object: string; readonly payload: Uint8Array },
@@ -67,7 +90,7 @@ export class ShardRouter {
       if (now === undefined) return answer
     } catch (error) {
       if (shard === workload || !isGone(error)) throw error
-      now = await this.count(workload, options)
+      now = await this.#countOfAny(workload, 0, options)
       if (now === count) throw error
     }
     // The program was ended, and started again with another number of shards.
@@ -94,7 +117,7 @@ export class ShardRouter {
     const begin = (count: number): void => void (sent = go(count))
     waiting.add(begin)
     try {
-      const count = await unlessAborted(options.signal, this.count(workload, { ...options, signal: over.signal }))
+      const count = await unlessAborted(options.signal, this.#countOfAny(workload, 0, { ...options, signal: over.signal }))
       if (!over.signal.aborted) {
         setBounded(this.#counts, workload, count)
         end()
@@ -109,6 +132,8 @@ export class ShardRouter {
     return sent ?? Promise.reject(over.signal.reason)
   }
 }
+
+const isLost = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_WORKLOAD_LOST')
 
 const isGone = (error: unknown): boolean =>
   isDwcpError(error) && ['ERR_CORE_UNKNOWN_WORKLOAD', 'ERR_CORE_WORKLOAD_ENDED', 'ERR_CORE_WORKLOAD_LOST'].includes(error.code)

@@ -1,4 +1,4 @@
-import { LinkedAbort, messageOf, sleep, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, messageOf, settleEach, sleep, valuesOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { EnvChange } from '@dwcp/program/wire'
 import * as v from 'valibot'
@@ -10,7 +10,7 @@ import { DEPLOY, type Operation, type OperationContext, type Operations, operati
 import { Count, EnvValues, Flag, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import { programOfShard, shardCountOf } from '../../../workloads/shard-count.js'
-import { isLaterShard, shardName } from '../calls/shards.js'
+import { isLaterShard, laterShards } from '../calls/shards.js'
 import { type RunningEnv, RunningEnvSchema } from '../settings/class-env.js'
 import type { EnvEntry, EnvReport } from '../settings/env-types.js'
 import { checkEnv } from '../settings/module-settings.js'
@@ -63,11 +63,11 @@ const GIVE_ENV: Operation = operation({
     const state = await programs.env.change(workload, change, signal)
     const count =
       isLaterShard(workload) || Object.keys(withoutUndefined(change)).length === 0 ? 1 : shardCountOf(runtime.table.find(workload))
-    for (let index = 1; index < (count ?? 1); index++)
-      await tellClass(shardName(workload, index), change, context).catch((cause: unknown) => {
-        const message = `only the shards before ${shardName(workload, index)} have the change, so give it again: ${messageOf(cause)}`
-        throw new DwcpError('ERR_CORE_NO_ANSWER', message, { cause })
+    const tell = (shard: WorkloadId): Promise<unknown> =>
+      tellClass(shard, change, context).catch((cause: unknown) => {
+        throw new DwcpError('ERR_CORE_NO_ANSWER', `${shard} does not have the change, so give it again: ${messageOf(cause)}`, { cause })
       })
+    valuesOf(await settleEach(laterShards(workload, count ?? 1), tell))
     return state
   },
 })

@@ -1,10 +1,11 @@
+import { messageOf, settleEach, valuesOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { DryRunSchema } from '../../../operations/entry/dry-run.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { shardedModule } from '../../../workloads/shard-count.js'
 import type { WorkloadStatus } from '../../../workloads/workload-status.js'
-import { laterShards } from '../calls/shards.js'
+import { isShardDown, laterShards } from '../calls/shards.js'
 import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
 import type { DurablePrograms } from '../durable/durable-programs.js'
 
@@ -33,14 +34,24 @@ export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, conte
   const { node, runtime, signal } = context
   const count = countOf(workload, context)
   const programs = await durableOf(workload, context)
-  const { note, report } = await programs.tryUpgrade(workload, count > 1 ? shardedModule(workload, module, count) : module)
-  const reports = [report]
-  for (const shard of laterShards(workload, count)) {
+  const notes: string[] = []
+  const tryOn = async (shard: WorkloadId): Promise<UpgradeReport | undefined> => {
+    if (shard === workload) {
+      const { note, report } = await programs.tryUpgrade(workload, count > 1 ? shardedModule(workload, module, count) : module)
+      if (note) notes.unshift(note)
+      return report
+    }
     const args = { workload: shard, module: Buffer.from(module).toString('base64'), dryRun: true }
-    reports.push(v.parse(Tried, await node.operations.call('upgrade', args, { signal })).upgrade)
+    try {
+      return v.parse(Tried, await node.operations.call('upgrade', args, { signal })).upgrade
+    } catch (error) {
+      // A rollback begins with a dry run, and must reach the shards that run.
+      if (!isShardDown(error)) throw error
+      return void notes.push(`${shard} was not tried: ${messageOf(error)}`)
+    }
   }
-  const upgrade = joinReports(reports)
-  return { ...runtime.table.status(workload), ...(upgrade && { upgrade }), ...(note && { note }) }
+  const upgrade = joinReports(valuesOf(await settleEach([workload, ...laterShards(workload, count)], tryOn)))
+  return { ...runtime.table.status(workload), ...(upgrade && { upgrade }), ...(notes.length > 0 && { note: notes.join('; ') }) }
 }
 
 /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_CORE_UNKNOWN_WORKLOAD` */

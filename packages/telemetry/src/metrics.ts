@@ -22,6 +22,7 @@ const PROBLEMS = [
   'membership',
   'disk',
   'processor',
+  'clock',
   'calls',
   'store',
   'loop',

@@ -16,7 +16,7 @@ function pair() {
       monotonicMs: () => node.monotonicMs,
       after: (_ms, look) => ((node.look = look), nothing),
     }
-    watchClocks({
+    const { problem } = watchClocks({
       transport: {
         send: (to, _channel, payload) => underWay.push(() => receivers.get(to)?.({ nodeId: self } as Principal, payload, 0)) > 0,
         receive: (_channel, on) => (receivers.set(self, on), nothing),
@@ -26,7 +26,7 @@ function pair() {
       clock,
       logger: { ...silentLogger, warn: (_fields, message) => node.logged.push(message) },
     })
-    return node
+    return Object.assign(node, { problem })
   }
   const deliver = (): void => {
     while (underWay.length > 0) underWay.shift()?.()
@@ -55,4 +55,20 @@ test('a pause is named as one, and a message that it has delayed accuses no cloc
   b.look()
   deliver()
   expect([a.logged, b.logged]).toEqual([[], ['this process has stood still for 3 hours']])
+})
+
+test('a clock that differs is a problem for as long as it does', () => {
+  const { a, b, deliver } = pair()
+  const look = (): void => [a, b].forEach((node) => (node.look(), deliver()))
+  b.wallMs += HOUR_MS
+  for (let count = 0; count < 10; count++) {
+    look()
+    expect([a.problem(), b.problem()]).toEqual([
+      'its clock is 60 minutes behind that of b: correct the wrong one',
+      'its clock is 60 minutes ahead of that of a: correct the wrong one',
+    ])
+  }
+  b.wallMs -= HOUR_MS
+  look()
+  expect([a.problem(), b.problem()]).toEqual([undefined, undefined])
 })

@@ -57,6 +57,8 @@ export interface Network {
   readonly relays: boolean
   /** Says why other machines may not reach this node, at the address that it announces or through a home. */
   doubt(): string | undefined
+  /** Says how this node's clock differs from those of most of its peers, if it does. */
+  clockProblem(): string | undefined
   /** The addresses of `join`, without this node's own. */
   readonly seeds: readonly Address[]
   isConnected(peer: NodeId): boolean
@@ -193,7 +195,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     homes.own.length === 0 ? doubt() === undefined : !homes.own.includes(peer) && homes.gossip?.usesHomes(peer) === true
   const mayClose = (peer: NodeId): boolean =>
     isMember(peer) && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && canComeBack(peer) && !isNeeded(peer)
-  own(watchClocks({ transport, greetings, clock, logger }))
+  const clocks = own(watchClocks({ transport, greetings, clock, logger }))
   const dialling = { nodeId: options.id, streams: 1, ...secured }
   const isOwn = (address: Address): boolean => isSame(address, bound) || isSame(address, advertised.address)
   return {
@@ -207,6 +209,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     homes,
     relays,
     doubt,
+    clockProblem: clocks.problem,
     seeds: seeds.filter((seed) => !isOwn(seed)),
     isConnected,
     failedDials,

@@ -35,7 +35,7 @@ export function watchWarnings(
       credentials = { warnings: credentialWarnings(options, clock.nowMs()), atMs: clock.monotonicMs() }
     return [
       ...credentials.warnings,
-      ...warningsOf({ address: network.doubt(), membership: whyOutside?.() }),
+      ...warningsOf({ address: network.doubt(), clock: network.clockProblem(), membership: whyOutside?.() }),
       ...[...sources].flatMap((source) => ask(source.find)),
     ]
   }

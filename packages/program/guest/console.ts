@@ -1,5 +1,6 @@
 import { encodeLogLine, type LogLevel } from '../src/messages/env.js'
 import { toJson } from '../src/messages/values.js'
+import { steadyMs } from './clock.js'
 import { host, LOG } from './host.js'
 import { errorText } from './stack.js'
 
@@ -67,7 +68,7 @@ const startsMs = new Map<string, number>()
 
 function timeLog(label = 'default', ...values: unknown[]): void {
   const startMs = startsMs.get(label)
-  log('%s', startMs === undefined ? `console.time has no label ${label}` : `${label}: ${Date.now() - startMs}ms`, ...values)
+  log('%s', startMs === undefined ? `console.time has no label ${label}` : `${label}: ${steadyMs() - startMs}ms`, ...values)
 }
 
 export const console: object = {
@@ -78,7 +79,7 @@ export const console: object = {
   ...Object.fromEntries(['groupEnd', 'clear'].map((name) => [name, nothing])),
   count: (label = 'default') => log(`${label}: ${counts.set(label, (counts.get(label) ?? 0) + 1).get(label)}`),
   countReset: (label = 'default') => void counts.delete(label),
-  time: (label = 'default') => void startsMs.set(label, Date.now()),
+  time: (label = 'default') => void startsMs.set(label, steadyMs()),
   timeLog,
   timeEnd(label = 'default') {
     timeLog(label)

@@ -1,6 +1,7 @@
 // Keeps a shared heap usable at its limit. A trap there would undo one call, but a few of them make the program refuse all calls. So the
 // methods that go on filling it are refused before they begin, and those that read or delete are not.
 import { type Held, Refusal, turn, waiting } from './calls.js'
+import { steadyMs } from './clock.js'
 import { COLLECT, host } from './host.js'
 import { addTimer } from './timers.js'
 
@@ -32,7 +33,7 @@ export function noteFilled(grownBytes: number, full: number): void {
   if (bytes > 0) kept.set(purpose, bytes)
   else kept.delete(purpose)
   if (collectMs === Number.POSITIVE_INFINITY) return
-  addTimer(collect, { owner: 'runtime', dueMs: Math.max(Date.now(), collectMs) })
+  addTimer(collect, { owner: 'runtime', dueMs: Date.now() + Math.max(0, collectMs - steadyMs()) })
   collectMs = Number.POSITIVE_INFINITY
 }
 
@@ -52,6 +53,6 @@ export function requireRoom(held: Held): void {
 /** The engine collects only when its heap has grown by half, so what was deleted may still count. */
 function collect(): void {
   turn.call = undefined
-  collectMs = Date.now() + COLLECT_EVERY_MS
+  collectMs = steadyMs() + COLLECT_EVERY_MS
   host(COLLECT)
 }

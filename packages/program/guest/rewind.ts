@@ -1,12 +1,13 @@
 // A heap from before an upgrade, or from a backup, goes on in place of a later one, which has used numbers that this heap knows nothing of.
 import { Feed } from '../src/feed.js'
+import { steadyMs } from './clock.js'
 import { objects } from './objects.js'
 import { skipNumbers } from './outbox.js'
 import { endAllSessions } from './sockets/sessions.js'
 
-/** Lets effects and events count on from the time in microseconds. No program makes a million of them in a second, so none had such a number. */
+/** Lets effects and events count on from the steady time in microseconds. No program makes a million of them in a second, so none had such a number. */
 export function rewind(): void {
-  const firstNumber = Date.now() * 1000
+  const firstNumber = steadyMs() * 1000
   skipNumbers(firstNumber)
   endAllSessions()
   Feed.firstPosition = firstNumber

@@ -4,6 +4,7 @@ import './sort.js'
 import './web/globals.js'
 import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'
+import { performance, startClock } from './clock.js'
 import { console, logError, speaker, withoutSecrets } from './console.js'
 import { env, envStatus, useEnv } from './env.js'
 import { takeHiddenMembers } from './hidden-members.js'
@@ -18,7 +19,7 @@ import { schedule, schedules, unschedule } from './schedules.js'
 import { isUpgrading } from './set-up.js'
 import { disconnect } from './sockets/sessions.js'
 import { errorText, framesOf, lastError } from './stack.js'
-import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
+import { dropTimer, fireTimer, setInterval, setTimeout, takeStep } from './timers.js'
 import { checkFields } from './upgrade/check-fields.js'
 import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
@@ -34,17 +35,6 @@ const REASONS = [
 ]
 
 const clearTimer = (id: unknown): void => void dropTimer(id)
-let originMs = 0
-// An upgrade would take a plain property for a variable that the user's code has changed.
-const performance = {
-  get timeOrigin() {
-    return originMs
-  },
-  set timeOrigin(atMs: number) {
-    originMs = atMs
-  },
-  now: () => Date.now() - originMs,
-}
 /** The builder puts the functions and weak collections of the heap here. */
 const found: unknown[] = []
 const rejected = new Map<unknown, unknown>()
@@ -74,7 +64,7 @@ const orTrap = (run: () => void) => () => {
 
 function start(): void {
   turn.hasStarted = true
-  performance.timeOrigin = Date.now()
+  startClock()
   numbering.incarnation = crypto.randomUUID().replaceAll('-', '')
   if (!envStatus.isUsed) objectNamed('')
 }
@@ -107,6 +97,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
   orTrap(split),
   noteFilled,
   checkFields,
+  takeStep,
 ]
 
 Object.assign(shared, {

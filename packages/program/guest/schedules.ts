@@ -15,6 +15,8 @@ export interface Schedule {
   /** As {@link writeValue} gives them. */
   readonly args: string
   readonly dueMs: number
+  /** When it was made, if it waits for a duration and has not run yet. Former versions did not note it. */
+  readonly madeMs?: number | undefined
   readonly everyMs: number | undefined
   readonly isOfConstructor: boolean
   /** Whether the code has chosen the id. */
@@ -87,7 +89,7 @@ export function unschedule(target: unknown, id: unknown): boolean {
 
 /** Takes the place of the target's schedule with the same id. */
 export function setSchedule(entry: Schedule): void {
-  const { target, id, dueMs, everyMs } = entry
+  const { target, id, dueMs, madeMs, everyMs } = entry
   unschedule(target, id)
   const of = ownerOf(entry)
   const forget = (): void => {
@@ -100,7 +102,7 @@ export function setSchedule(entry: Schedule): void {
     if (everyMs === undefined) forget()
     carryOut(entry)
   }
-  const timer = addTimer(run, { owner: 'schedule', of, dueMs, everyMs, onDropped: forget })
+  const timer = addTimer(run, { owner: 'schedule', of, dueMs, madeMs, everyMs, onDropped: forget })
   byTarget.set(target, (byTarget.get(target) ?? new Map()).set(id, { schedule: entry, timer }))
 }
 
@@ -119,7 +121,9 @@ function countSignature(entry: Schedule, change: number): void {
 }
 
 export function allSchedules(): Schedule[] {
-  return [...byTarget.values()].flatMap((ofTarget) => [...ofTarget.values()].map((one) => ({ ...one.schedule, dueMs: one.timer.dueMs })))
+  return [...byTarget.values()].flatMap((ofTarget) =>
+    [...ofTarget.values()].map((one) => ({ ...one.schedule, dueMs: one.timer.dueMs, madeMs: one.timer.madeMs })),
+  )
 }
 
 export function hasMethod(target: object, method: string): boolean {
@@ -141,12 +145,12 @@ function carryOut({ target, method, args }: Schedule): void {
   }
 }
 
-function timesOf({ at, afterMs, everyMs }: Record<string, unknown>): Pick<Schedule, 'dueMs' | 'everyMs'> {
+function timesOf({ at, afterMs, everyMs }: Record<string, unknown>): Pick<Schedule, 'dueMs' | 'madeMs' | 'everyMs'> {
   if (at !== undefined && afterMs !== undefined) throw new TypeError('schedule takes at or afterMs, but not both')
   if ((at ?? afterMs ?? everyMs) === undefined) throw new TypeError('schedule needs one of the options at, afterMs and everyMs')
   const periodMs = everyMs === undefined ? undefined : checkMs('everyMs', everyMs, 1)
   if (at !== undefined) return { dueMs: checkMs('at', at instanceof Date ? at.getTime() : at, -LATEST_MS), everyMs: periodMs }
-  return { dueMs: Date.now() + checkMs('afterMs', afterMs ?? periodMs, -LATEST_MS), everyMs: periodMs }
+  return { dueMs: Date.now() + checkMs('afterMs', afterMs ?? periodMs, -LATEST_MS), madeMs: Date.now(), everyMs: periodMs }
 }
 
 function checkMs(name: string, value: unknown, least: number): number {

@@ -2,6 +2,7 @@
 import { type FeedWait, MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
 import { answer, type Held, turn } from './calls.js'
+import { startClock } from './clock.js'
 import { makeMainObject } from './early-requests.js'
 import { changeEnv, describeEnv, envStatus, type StoredEnv, takeEnv } from './env.js'
 import { feedFor } from './feed-waits.js'
@@ -31,7 +32,7 @@ const REQUESTS: Readonly<Record<string, (...values: never[]) => string | void>> 
     numbering.incarnation = incarnation
     Feed.start = feedStart
     Feed.firstPosition = firstPosition
-    Object.assign(performance, { timeOrigin: Date.now() })
+    startClock()
   },
   make: makeMainObject,
   takeEnv: (stored: StoredEnv) => takeEnv(stored),

@@ -1,5 +1,6 @@
 import TinyQueue from 'tinyqueue'
 import { afterAnswer, blame, checkStarted, drain, type Held, isGone, type Owner, runAs, turn, waiting } from './calls.js'
+import { clock, steadyMs } from './clock.js'
 import { host, WAKE } from './host.js'
 import { beginStep, constructing, resumeStep, type Step } from './set-up.js'
 
@@ -14,8 +15,14 @@ export interface Timer {
   readonly step: Step | undefined
   /** Is called when the timer has been dropped. */
   readonly onDropped: (() => void) | undefined
+  /** A time of day, and the clock's lead for which that was reckoned. */
   dueMs: number
-  /** When it is looked at next. That is after `dueMs` while it waits for an upgrade. */
+  leadMs: number
+  /** When a schedule was made that waits for a duration, until its first run. */
+  madeMs: number | undefined
+  /** Whether a schedule is due within its period, so that any run with the same phase would do. */
+  isRepeating: boolean
+  /** When it is looked at next, in steady time. That is after it is due while it waits for an upgrade. */
   atMs: number
   run: (() => void) | undefined
 }
@@ -43,11 +50,14 @@ export function setInterval(run: unknown, delayMs?: unknown, ...values: unknown[
 /** Sets a timer. The clock stands still in a slice, so a timer never fires in the slice that set it. */
 export function addTimer(
   run: () => void,
-  { owner, of, dueMs, everyMs, call, step, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
+  { owner, of, dueMs, madeMs, everyMs, call, step, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
 ): Timer {
   // An id that an upgrade has carried in a field must not be that of a new timer.
   lastId ||= Math.floor((1 + Math.random()) * 2 ** 48)
-  const timer = { id: ++lastId, owner, of, everyMs, call, step, onDropped, dueMs, atMs: Math.max(dueMs, Date.now() + 1), run }
+  const { leadMs } = clock
+  const isRepeating = everyMs !== undefined && dueMs - Date.now() <= everyMs
+  const atMs = Math.max(dueMs, Date.now() + 1) + leadMs
+  const timer = { id: ++lastId, owner, of, everyMs, call, step, onDropped, dueMs, leadMs, madeMs, isRepeating, atMs, run }
   byId.set(timer.id, timer)
   if (of !== undefined) byObject.set(of.name, (byObject.get(of.name) ?? new Set<Timer>()).add(timer))
   queue.push(timer)
@@ -91,8 +101,14 @@ export function fireTimer(): void {
   const timer = queue.pop()
   if (timer === undefined) return
   const waits = waitsForUpgrade(timer)
-  if (waits) timer.atMs = Date.now() + PAUSE_MS
-  else if (timer.everyMs !== undefined) timer.atMs = timer.dueMs = nextAfter(timer, timer.everyMs)
+  if (waits) timer.atMs = steadyMs() + PAUSE_MS
+  else if (timer.everyMs !== undefined) {
+    timer.dueMs = nextAfter(timer, timer.everyMs)
+    timer.leadMs = clock.leadMs
+    timer.atMs = timer.dueMs + timer.leadMs
+    timer.madeMs = undefined
+    timer.isRepeating = true
+  }
   if (waits || timer.everyMs !== undefined) queue.push(timer)
   else unlist(timer)
   rewind()
@@ -101,6 +117,29 @@ export function fireTimer(): void {
   runAs(timer.of)
   blame({ timer: timer.id })
   if (timer.run !== undefined) resumeStep(timer.step, timer.run)
+}
+
+/** Call this when the time of day has been set forward or back. */
+export function takeStep(leadMs: number): void {
+  clock.leadMs = leadMs
+  for (const timer of byId.values()) {
+    const shiftMs = shiftOf(timer, leadMs - timer.leadMs)
+    timer.dueMs -= shiftMs
+    timer.leadMs += shiftMs
+    if (timer.madeMs !== undefined) timer.madeMs -= shiftMs
+    if (timer.owner === 'schedule') timer.atMs = timer.dueMs + leadMs
+  }
+  queue = new TinyQueue([...byId.values()], earlier)
+  rewind()
+}
+
+/** How much earlier in the day a timer is due when the clock has gone back by `backMs`. Both are negative if it has gone forward. */
+function shiftOf({ everyMs, isRepeating, leadMs, madeMs, owner }: Timer, backMs: number): number {
+  if (owner !== 'schedule') return backMs
+  // A node that began with a wrong clock has taken the error for time that had passed. A schedule from before that is right as it is.
+  if (madeMs !== undefined) return backMs > 0 && leadMs >= 0 && madeMs <= Date.now() ? 0 : backMs
+  // Whole periods keep its time of day, and a small step makes it run neither twice nor late.
+  return isRepeating && everyMs !== undefined ? Math.round(backMs / everyMs) * everyMs : 0
 }
 
 /** Intervals and schedules begin new work, so they pause before an upgrade. A call that waits may need them, and gets some time. */

@@ -115,6 +115,8 @@ const FEATURES = [
   'crypto-import',
   // Its shards carry the variables of an object, and let it finish what the constructor of a missed release begins.
   'set-ups-of-sleepers',
+  // It reads the logs and the states of programs whose time of day has been set.
+  'clock-steps',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -97,7 +97,7 @@ export function prepareProgramParts(
       // A member may keep a copy, and any live node may get a workload with its log.
       hasOlderPeers = () =>
         [...view.alive(), ...(group ? membersOf(group.group) : [])].some(
-          (node) => node !== self && view.metadata(node) !== undefined && !view.supports(node, 'shard-reserve'),
+          (node) => node !== self && view.metadata(node) !== undefined && !view.supports(node, 'clock-steps'),
         )
       own(table.programs.attend((program) => opened.attend(program)))
       changes.follow((change) => change.kind === 'workload' && opened.review(change.workload))

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { withoutUndefined } from '@dwcp/base'
+import { CLOCK_TOLERANCE_MS, withoutUndefined } from '@dwcp/base'
 import type { WasmStats } from '@dwcp/migration'
 import type { CallCounts, FigurePoint, WorkloadFigures } from './figure-types.js'
 
@@ -19,6 +19,7 @@ export interface Use {
   readonly busyMs?: number | undefined
   readonly shard?: WasmStats['shard']
   readonly isHeapFull?: boolean | undefined
+  readonly clockAheadMs?: number | undefined
 }
 
 /** Counts the calls of one workload, and keeps the points of its charts. */
@@ -26,6 +27,7 @@ export class Meter {
   /** What a class whose objects sleep has said last. */
   shard: Use['shard']
   isHeapFull = false
+  clockAheadMs: number | undefined
   readonly #sinceMs: number
   readonly #total = { calls: 0, failures: 0 }
   readonly #counts = Array.from({ length: BOUNDS_MS.length + 1 }, () => 0)
@@ -85,6 +87,7 @@ export class Meter {
   measured(use: Use, isAsleep = false): void {
     if (!isAsleep) this.shard = use.shard
     if (!isAsleep || use.isHeapFull) this.isHeapFull = use.isHeapFull === true
+    this.clockAheadMs = use.clockAheadMs
     const { busyMs } = use
     const { busyMs: before = 0 } = this.#use
     if (busyMs !== undefined) this.#cpuMs = (this.#cpuMs ?? 0) + (busyMs < before ? busyMs : busyMs - before)
@@ -93,6 +96,11 @@ export class Meter {
 
   addPoint(atMs: number): void {
     const last = this.#last
+    if (atMs < last.atMs - CLOCK_TOLERANCE_MS) {
+      // The clock was set back, so the charts begin again.
+      this.#runs.length = this.#pointCount = 0
+      this.#last = { atMs, counts: this.#counts.slice(), cpuMs: this.#cpuMs, ...this.#total }
+    }
     if (atMs <= last.atMs) return
     const counts = this.#counts.map((count, at) => count - (last.counts[at] ?? 0))
     const cpuMilli = (1000 * ((this.#cpuMs ?? Number.NaN) - (last.cpuMs ?? Number.NaN))) / (atMs - last.atMs)

@@ -2,6 +2,7 @@ import { sleepUntilAborted } from '@dwcp/base'
 import type { Clock, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
 import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
 import { SOCKETS_METHOD } from '@dwcp/program/wire'
+import { spanOf } from '../links/clock-watch.js'
 import type { FigurePoint, WorkloadFigures } from './figure-types.js'
 import type { ReportedProblem } from './health-types.js'
 import { Meter, POINT_MS } from './meter.js'
@@ -29,6 +30,7 @@ interface Outcome {
 
 /** Clients and gateways give up after this time, unless they are told otherwise. */
 const OVERDUE_MS = 30_000
+const CLOCK_REMEDY = 'upgrade the nodes of 3.4.0, build the program with this version, and upgrade it'
 const NO_MEMBER = Buffer.from('E{"code":"ERR_PROGRAM_NO_MEMBER"')
 const { feedRead, feedWaits, jsonCall, plainCall } = CLASS_REQUEST
 const [JSON_CALL, PLAIN_CALL, FEED_READ, FEED_WAITS] = Buffer.from(jsonCall + plainCall + feedRead + feedWaits)
@@ -95,7 +97,7 @@ export class Meters {
     return this.#meterOf(workload).points()
   }
 
-  /** What is wrong with the objects of classes. */
+  /** What is wrong with the objects of classes, and with the clocks of programs. */
   problems(workloads: readonly HostedWorkload[]): readonly ReportedProblem[] {
     return workloads.flatMap((workload) => {
       const { id } = workload
@@ -107,7 +109,12 @@ export class Meters {
         notUpgraded && `objects of ${id} have kept their former code; dwcp objects --not-upgraded says why`,
         paused && `an object of ${id} keeps failing, and refuses calls for a minute; dwcp logs says why`,
       ]
-      return messages.flatMap((message) => (message ? [{ kind: 'objects', workload: id, message }] : []))
+      const aheadMs = this.#meters.get(workload)?.clockAheadMs
+      const ahead = aheadMs && `the clock of ${id} is ${spanOf(aheadMs)} ahead of its node's, and cannot be set back: ${CLOCK_REMEDY}`
+      return [
+        ...messages.flatMap((message) => (message ? [{ kind: 'objects', workload: id, message }] : [])),
+        ...(ahead ? [{ kind: 'clock', workload: id, message: ahead }] : []),
+      ]
     })
   }
 

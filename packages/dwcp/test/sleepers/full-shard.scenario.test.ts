@@ -110,15 +110,14 @@ test(
   },
 )
 
-test('a log is replayed by the rules under which each record was written', LONG, async () => {
+test('the log of a full shard is replayed to the same state', LONG, async () => {
   let sequence = 0
   let workload: DurableWorkload
   const send = (payload: Uint8Array): Promise<Uint8Array> => workload.request({ client: 'c', sequence: ++sequence, payload })
   const ask = async (payload: Uint8Array): Promise<unknown> => decodeResult(await send(payload))
   const call = (object: string, method: string, ...args: unknown[]): Promise<unknown> => ask(encodeCall({ object, method, args }))
-  let hasOlderPeers = true
-  await using store = await openStore(undefined, { ...wasm, hasOlderPeers: () => hasOlderPeers })
-  await using keeper = await openStore(undefined, { ...wasm, hasOlderPeers: () => hasOlderPeers })
+  await using store = await openStore(undefined, wasm)
+  await using keeper = await openStore(undefined, wasm)
   workload = await run(store, module, { replayMs: 1e9 })
   await ask(encodeEnv({}))
   await fill((name, lengthBytes) => call(name, 'put', lengthBytes))
@@ -126,9 +125,7 @@ test('a log is replayed by the rules under which each record was written', LONG,
   await workload.addDisk('b', keeper.disk('w'), { content: undefined })
   const value = newSecret(6000)
   await ask(encodeEnv({ secrets: { KEY: { value, setMs: 1 } } }))
-  await expect(call('user-0', 'key')).rejects.toThrow('is full')
-  hasOlderPeers = false
-  await expect.poll(() => call('user-0', 'key'), WAIT).toBe(value)
+  expect(await call('user-0', 'key')).toBe(value)
 
   // A checkpoint drops the pieces of a response that had no room, and they are made again unless the object has changed.
   const url = `http://files/whole/${2 << 20}`
@@ -149,11 +146,10 @@ test('a log is replayed by the rules under which each record was written', LONG,
   await shipping.safe()
   await workload.release(MOVED)
 
-  hasOlderPeers = true
   const next = await keeper.recover('w', 2)
   expect([next.durableStats().replayedRecords >= 3, await next.digest()]).toEqual([true, digest])
   workload = await started(Promise.resolve(next))
-  await expect(call('user-1', 'key')).rejects.toThrow('is full')
+  expect(await call('user-1', 'key')).toBe(value)
 })
 
 test('a call of a method that an object lacks leaves no new object', LONG, async () => {

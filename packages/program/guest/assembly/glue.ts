@@ -66,6 +66,7 @@
 @inline const USED: usize = 1112
 @inline const USES: usize = 1116
 @inline const GRANTED: usize = 1120
+@inline const LEAD: usize = 1128
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
 
@@ -90,7 +91,7 @@
 @inline const IS_IN_USE: u32 = 2
 
 // guest/host.ts has the same numbers.
-const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled, Ended }
+const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled, Ended, Stepped }
 const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses, KeyCount, StepsLeft, Crypto }
 const enum Use { Clock = 1, Randomness = 2, Job = 4 }
 const enum Reason { Steps, Memory, Granted }
@@ -253,7 +254,20 @@ export function init(): void {
   store<i32>(MUST_START, 1)
 }
 
+/** Says that timers go by `now`, so that the host may set the time of day back. */
+export function steadyTimers(): void {}
+
+/** Tells the runtime when the difference between `now` and the time of day has changed. */
+function followClock(): void {
+  const former = load<f64>(LEAD)
+  timeOfDay(0, 0, LEAD)
+  const lead = floor(now() - <f64>(load<u64>(LEAD) / 1000) / 1000 + 0.5)
+  store<f64>(LEAD, lead)
+  if (lead != former) turn(Event.Stepped, newNumber(lead))
+}
+
 function start(): void {
+  followClock()
   if (!load<i32>(MUST_START)) return
   store<i32>(MUST_START, 0)
   turn(Event.Start)
@@ -306,10 +320,12 @@ export function enter(): void {
 /** The host of a class that sleeps calls this and the next two in the place of `init` and `step`, so that each call is one turn. */
 export function serve(): void {
   store<i32>(IS_OWN_HEAP, 1)
+  followClock()
   serveRequest()
 }
 
 export function fire(): void {
+  followClock()
   if (load<f64>(WAKE) <= now()) turn(Event.Timer)
 }
 

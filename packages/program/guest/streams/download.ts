@@ -3,6 +3,7 @@
 import { DOWNLOAD_FUNCTION, MAX_MESSAGE_BYTES } from '@dwcp/interface'
 import { writeValue } from '../../src/messages/values.js'
 import { joinBytes, utf8 } from '../bytes.js'
+import { steadyMs } from '../clock.js'
 import { type Outcome, perform } from '../outbox.js'
 
 /** The fields of the effect `fetch`. */
@@ -148,7 +149,7 @@ class Download {
   readonly #sent: Sent
   #token: string
   #position = 0
-  #wantedMs = Date.now()
+  #wantedMs = steadyMs()
   #hasAsked = false
   /** `asking` has an effect under way, `paused` waits for its readers, and `lost` has no connection any more. */
   #state: 'asking' | 'paused' | 'lost' | 'ended' = 'paused'
@@ -172,7 +173,7 @@ class Download {
 
   /** Is called by a reader that wants more. @returns whether more may come. */
   goOn(): boolean {
-    this.#wantedMs = Date.now()
+    this.#wantedMs = steadyMs()
     if (this.#state === 'lost' && this.isSeen) this.#end({ error: this.#cutOff('the class has read a part of it') })
     else if (this.#state === 'lost') this.#repeat()
     else this.#readAhead()
@@ -245,7 +246,7 @@ class Download {
     for (const reader of this.readers) reader.add(piece)
     if (isLast) return this.#end(undefined)
     this.#state = 'paused'
-    if (Date.now() - this.#wantedMs < READ_AHEAD_MS) this.#readAhead()
+    if (steadyMs() - this.#wantedMs < READ_AHEAD_MS) this.#readAhead()
     this.#wake()
   }
 

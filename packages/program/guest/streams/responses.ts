@@ -3,6 +3,7 @@
 import { BODY_POLL_MS, MAX_MESSAGE_BYTES, MAX_PIECE_BYTES, MAX_STREAM_BYTES, STREAM_TIMEOUT_MS } from '@dwcp/interface'
 import { joinBytes } from '../bytes.js'
 import { afterAnswer, answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from '../calls.js'
+import { steadyMs } from '../clock.js'
 import { logError } from '../console.js'
 import { host, RUN_JOBS } from '../host.js'
 import type { Response } from '../http.js'
@@ -74,8 +75,8 @@ class ResponseStream {
     if (!waiting.has(call)) countUnderWay(1)
     waiting.add(call)
     streams.set(this.#id, this)
-    const nowMs = Date.now()
-    const sweep = addTimer(() => this.#sweep(nowMs), { owner: 'runtime', dueMs: nowMs + BODY_POLL_MS, everyMs: BODY_POLL_MS })
+    const begunMs = steadyMs()
+    const sweep = addTimer(() => this.#sweep(begunMs), { owner: 'runtime', dueMs: Date.now() + BODY_POLL_MS, everyMs: BODY_POLL_MS })
     afterAnswer(call, () => {
       streams.delete(this.#id)
       dropTimer(sweep.id)
@@ -185,7 +186,7 @@ class ResponseStream {
   #sweep(begunMs: number): void {
     const call = this.#call
     this.#enter()
-    if (Date.now() - begunMs >= STREAM_TIMEOUT_MS)
+    if (steadyMs() - begunMs >= STREAM_TIMEOUT_MS)
       refuse(call, new DOMException(`the response has not ended within ${STREAM_TIMEOUT_MS} ms`, 'TimeoutError'))
     // An empty piece makes the reader ask again, which shows that it is still there.
     else if (call.ticket !== undefined) this.#send()

@@ -2,6 +2,7 @@
 // turns and time fill, so they take a small share of a busy program. All of it follows from the program's inputs, as a replay needs.
 import { fieldWarningText } from '../../src/messages/field-warnings.js'
 import { forgotten, turn, waiting } from '../calls.js'
+import { steadyMs } from '../clock.js'
 import { logWarning } from '../console.js'
 import { home } from '../home.js'
 import type { Fields } from '../objects.js'
@@ -35,7 +36,7 @@ let lastMs = 0
 export function checkFields(): void {
   const { name = '', object } = turn.owner ?? {}
   if (object === undefined) return
-  const nowMs = Date.now()
+  const nowMs = steadyMs()
   spent = Math.max(0, spent - (home.isOwn ? OWN_HEAP.creditOfTurn : CREDIT_OF_TURN + CREDIT_OF_MS * Math.max(0, nowMs - lastMs)))
   lastMs = nowMs
   if (forgotten.has(object)) return withdraw(name, () => true)

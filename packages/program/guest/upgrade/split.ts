@@ -2,6 +2,7 @@
 // heap that all objects can be carried, and what it has made is thrown away. Each object enters its own heap when it first wakes.
 
 import { fromBase64 } from '../bytes.js'
+import { steadyMs } from '../clock.js'
 import { envStatus } from '../env.js'
 import { tellShard } from '../home.js'
 import { timers } from '../timers.js'
@@ -77,7 +78,7 @@ export function split(): void {
       { ...ownHeader(header, timerIds.size === 0 ? [] : own.filter((token) => timerIds.has(token)).map(Number)), ...flags },
       ...own,
     ])
-    tellShard(['object', name, sessions.length > 0 ? Date.now() : (wakesMs.get(name) ?? null)])
+    tellShard(['object', name, sessions.length > 0 ? steadyMs() : (wakesMs.get(name) ?? null)])
     for (const slot of slots) tellShard(['slot', ...slot])
   }
 }

@@ -6,7 +6,7 @@ const IMPORTS = 2
 const MEMORY = 5
 const EXPORTS = 7
 const DATA = 11
-const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'full', 'leave', 'enter', 'rewind']
+const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'full', 'leave', 'enter', 'rewind', 'steadyTimers']
 const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'steps', 'eraseFree', 'size', 'split']
 /** Nodes that do not know migrations refuse a module with an export of such a name, and show the name. */
 const MIGRATIONS_EXPORT = '$dwcp.migrations need a node that is newer than 3.2'

@@ -198,6 +198,7 @@ function osOf({ thread: { host } }: Context): object {
     tmpdir: () => '/tmp',
     homedir: () => HOME,
     hostname: () => host.name,
+    uptime: () => host.simulation.nowMs / 1000,
     networkInterfaces: () => ({ lo: entryOf('127.0.0.1', true), eth0: entryOf(host.address, false) }),
   }
 }

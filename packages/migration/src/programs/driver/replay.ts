@@ -57,6 +57,7 @@ export async function replay(
   for await (const input of inputs) {
     program ??= new Program(checked, { hash, limits, events, seed: input.seed ?? 0, key: input.key, restoring: false })
     if (input.slice !== program.slices) throw invalidState(`the recording goes from slice ${program.slices - 1} to ${input.slice}`)
+    program.leadMs = input.leadMs ?? 0
     program.slice(input.nowMs, input.budget, input.requests, input.cryptoResults)
   }
   if (program === undefined) throw invalidState('the recording is empty')

@@ -65,7 +65,7 @@ export interface WasmDriverOptions {
   readonly firstPartOf?: (workload: string, module: Uint8Array) => Promise<Uint8Array | undefined>
   /** Gives a request that a program which was reverted or restored takes before any other. A node sets this itself. */
   readonly firstRequestOf?: WasmDriverOptions['firstPartOf']
-  /** Says whether a node of 3.1.0 may have to replay the logs, so that shards keep to its rules. A node sets this itself. */
+  /** Says whether a node of 3.4.0 may have to replay the logs, so that they get no record which it lacks. A node sets this itself. */
   readonly hasOlderPeers?: () => boolean
   /** The place of `dist/wasm-worker.js`, for applications that bundle this package. @defaultValue beside this package */
   readonly workerFile?: string | URL

@@ -48,8 +48,7 @@ export async function predecessorOf(
     present.isRetired = true
     const { host, refused } = await present.thread.call('retire', undefined)
     const saved = decodeHostState(state.host, state.profile.limits)
-    // The clock of a namesake may be behind the one that the memory knows.
-    await next.thread.call('rewind', { saved, present: newSeeds()({ ...host, nowMs: Math.max(host.nowMs, saved.nowMs) }) })
+    await next.thread.call('rewind', { saved, present: newSeeds()(host) })
     await next.thread.call('record', { failure: null, refused })
     sendFirstRequest(next, payload, log.index)
     return { next, report: undefined }

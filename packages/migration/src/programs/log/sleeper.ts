@@ -1,6 +1,7 @@
 import { TIMER_MS_MAX } from '@dwcp/base'
 import type { LogRecord, WorkloadSleep } from '@dwcp/interface'
 import { decodeHostState, encodeHostState } from '../worker/host-state.js'
+import { onClockStep, ProgramClock, STEP_MS } from '../worker/program-clock.js'
 import { decodeRecord, kindOf, RECORD_KINDS, sleepRecord, sleepStepMs } from '../worker/record-format.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
 import type { CheckpointPart, SleepMark } from './checkpoint-format.js'
@@ -39,7 +40,10 @@ export class Sleeper implements WorkloadSleep {
   readonly #wakeMs: number
   /** How far the program's clock had gone on since its last slice when {@link Sleeper.start} was called. */
   readonly #sinceMsAtStart: number
-  #startedMs: number | undefined
+  readonly #leadMs: number
+  /** Runs from {@link Sleeper.start} on. */
+  #clock: ProgramClock | undefined
+  #steps: Disposable | undefined
   #host: SleeperHost | undefined
   #timer: NodeJS.Timeout | undefined
 
@@ -57,7 +61,7 @@ export class Sleeper implements WorkloadSleep {
     known: { readonly records?: readonly LogRecord[]; readonly outline?: Uint8Array; readonly sinceMs?: number },
   ) {
     const { host, memoryBytes, profile, program } = disk.state
-    const { budget, mailbox, nowMs, sinceMs, slices, wakeMs = 0 } = decodeHostState(host, profile.limits)
+    const { budget, leadMs, mailbox, nowMs, sinceMs, slices, wakeMs = 0 } = decodeHostState(host, profile.limits)
     const recorded = (known.records ?? []).map(({ data }) => decodeRecord(data))
     this.id = disk.id
     this.profile = profile
@@ -69,6 +73,7 @@ export class Sleeper implements WorkloadSleep {
     this.note = mark.note
     this.isBusy = mark.isBusy
     this.#wakeMs = wakeMs
+    this.#leadMs = leadMs
     this.#sinceMsAtStart = recorded.reduce(
       (most, each) => Math.max(most, ('sleptMs' in each && each.sleptMs) || 0),
       known.sinceMs ?? sinceMs,
@@ -89,8 +94,12 @@ export class Sleeper implements WorkloadSleep {
 
   /** How far the program's clock has gone on since its last slice. */
   get sinceMs(): number {
-    const countedMs = this.#sinceMsAtStart + (this.#startedMs === undefined ? 0 : performance.now() - this.#startedMs)
-    return Math.floor(this.#mark.hasTimeOfDay ? Math.max(countedMs, Date.now() - this.#stats.nowMs) : countedMs)
+    const { hasTimeOfDay } = this.#mark
+    if (this.#clock === undefined && !hasTimeOfDay) return Math.floor(this.#sinceMsAtStart)
+    const clock = this.#clock ?? this.#newClock()
+    // A step is only noted here. The program takes it when it wakes.
+    if (hasTimeOfDay) clock.follow(() => true)
+    return Math.max(0, Math.floor(clock.steadyMs - this.#stats.nowMs))
   }
 
   /** How long it is until the program's next timer. Undefined if the result of an effect may wake it before. */
@@ -105,7 +114,11 @@ export class Sleeper implements WorkloadSleep {
   }
 
   stats(): WasmStats {
-    return { ...this.#stats, running: this.#startedMs !== undefined, nowMs: this.#stats.nowMs + this.sinceMs }
+    return {
+      ...this.#stats,
+      running: this.#clock !== undefined,
+      nowMs: this.#stats.nowMs + this.sinceMs - (this.#clock?.leadMs ?? this.#leadMs),
+    }
   }
 
   attach(host: SleeperHost): void {
@@ -115,15 +128,23 @@ export class Sleeper implements WorkloadSleep {
   /** Lets the program's clock go on. @param leadMs - How long before its next timer the program is woken, so that the timer is on time. */
   start(leadMs: number): void {
     if (this.profile.stoppedBy !== undefined) return
+    const clock = (this.#clock ??= this.#newClock())
+    const followsSteps = this.#mark.hasTimeOfDay && Number.isFinite(this.#wakeMs)
+    if (followsSteps) clock.follow(() => true)
+    // A program that has just run here has taken each step that it can.
+    const knownLeadMs = this.hasRunHere ? clock.leadMs : this.#leadMs
     const look = (): void => {
       const waitMs = this.#wakeMs - this.#stats.nowMs - this.sinceMs - leadMs
-      if (waitMs <= 0) return this.#host?.wake()
+      clearTimeout(this.#timer)
+      // Only the program knows which of its timers wait for a time of day.
+      if (waitMs <= 0 || (followsSteps && Math.abs(clock.leadMs - knownLeadMs) >= STEP_MS)) return this.#host?.wake()
       if (this.isUnsaved && this.#timer !== undefined) this.#host?.append(sleepRecord(this.sinceMs))
       // The timer keeps the process alive, as the worker did.
       this.#timer = setTimeout(look, Math.min(waitMs, this.isUnsaved ? sleepStepMs(this.sinceMs) : TIMER_MS_MAX))
     }
-    this.#startedMs ??= performance.now()
-    if (this.#host !== undefined) look()
+    if (this.#host === undefined) return
+    if (followsSteps) this.#steps ??= onClockStep(look)
+    look()
   }
 
   /** Moves the checkpoint to the end of the log. No page has changed, so the program need not wake. */
@@ -142,6 +163,13 @@ export class Sleeper implements WorkloadSleep {
 
   async close(): Promise<void> {
     clearTimeout(this.#timer)
+    this.#steps?.[Symbol.dispose]()
     this.#ended.resolve()
+  }
+
+  #newClock(): ProgramClock {
+    const clock = new ProgramClock(this.#stats.nowMs + this.#sinceMsAtStart, this.#leadMs)
+    if (this.#mark.hasTimeOfDay && (!this.hasRunHere || this.profile.stoppedBy !== undefined)) clock.catchUp()
+    return clock
   }
 }

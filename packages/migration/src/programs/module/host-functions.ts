@@ -1,5 +1,7 @@
 // The functions that a module may import, with their signatures (docs/reference/wasm-abi.md).
 
+/** A module with this export sets its timers by `now`, so its time of day may go back. */
+export const STEADY_EXPORT = 'steadyTimers'
 export const WASI_MODULE = 'wasi_snapshot_preview1'
 /** How much of a line counts that a program logs. */
 export const MAX_LOG_BYTES = 4096

@@ -9,7 +9,7 @@ import type { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
 import { recover } from '../log/recovery.js'
 import { Sleeper } from '../log/sleeper.js'
-import { kindOf, RECORD_KINDS, sleepRecord } from '../worker/record-format.js'
+import { kindOf, RECORD_KINDS } from '../worker/record-format.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
 
 interface SleepCycleParts {
@@ -228,7 +228,7 @@ export class SleepCycle {
       const instance = await recover(runtime, disk, [...disks().records], { skipsCode: sleeper.hasRunHere })
       try {
         instance.outline = sleeper.outline
-        await instance.thread.call('replay', [sleepRecord(sleeper.sinceMs)])
+        await instance.thread.call('wake', sleeper.sinceMs)
         ending.throwIfAborted()
       } catch (error) {
         await instance.close()

@@ -147,7 +147,7 @@ export class Carrier {
   }
 
   #turn(call: Turn['call'], inbox: readonly Uint8Array[]): Turn {
-    return { call, inbox, ticket: -1, nowMs: this.#host.now() }
+    return { call, inbox, ticket: -1, nowMs: this.#host.now(), leadMs: this.#host.lead() }
   }
 }
 

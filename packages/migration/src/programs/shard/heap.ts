@@ -1,6 +1,6 @@
 import { unsupported } from '../errors.js'
 import { type EngineMemory, engine, type Imports } from '../module/engine-types.js'
-import { MAX_LOG_BYTES, WASI_MODULE } from '../module/host-functions.js'
+import { MAX_LOG_BYTES, STEADY_EXPORT, WASI_MODULE } from '../module/host-functions.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY } from '../module/module-patch.js'
 import { SECRET_KEY_BYTES, SecretRandom } from '../secret-random.js'
@@ -15,6 +15,8 @@ export interface Turn {
   /** What `hold` gives. */
   readonly ticket: number
   readonly nowMs: number
+  /** How far `nowMs` is ahead of the time of day. */
+  readonly leadMs: number
   /** These are drawn when the turn first needs them. */
   seed?: number
   key?: Uint8Array
@@ -58,6 +60,8 @@ export class Heap {
   readonly #exports: Readonly<Record<string, ((value?: number) => number) | undefined>>
   readonly #memory: EngineMemory
   #bytes: Buffer = ZEROS
+  /** The lead in the last turn, if the build has the time of day as its only clock. */
+  #hiddenLeadMs = 0
   #running:
     | { turn: Turn; around: Surroundings; outcome: Outcome; received: number; calls: number; random?: SeededRandom; secret?: SecretRandom }
     | undefined
@@ -112,7 +116,7 @@ export class Heap {
   /** When its next timer is due. */
   get wakeMs(): number {
     const dueMs = this.#exports['due']?.() ?? Number.NaN
-    return Number.isNaN(dueMs) ? Number.POSITIVE_INFINITY : Math.max(0, dueMs)
+    return Number.isNaN(dueMs) ? Number.POSITIVE_INFINITY : Math.max(0, dueMs + this.#hiddenLeadMs)
   }
 
   /** Takes back the layers that the next object does not share, and applies its own. Nothing of the former object stays. */
@@ -149,6 +153,7 @@ export class Heap {
   /** @throws what is no fault of the object, and may not happen again in a replay. */
   run(turn: Turn, around: Surroundings): Outcome {
     const outcome: Outcome = { sent: [], sentBytes: 0 }
+    this.#hiddenLeadMs = STEADY_EXPORT in this.#exports ? 0 : turn.leadMs
     this.#running = { turn, around, outcome, received: 0, calls: 0 }
     try {
       this.#exports[turn.call]?.()
@@ -185,7 +190,7 @@ export class Heap {
       answer,
       reply: (at: number, lengthBytes: number) => answer(-1, at, lengthBytes),
       hold: () => running().turn.ticket,
-      now: () => running().turn.nowMs,
+      now: () => running().turn.nowMs - this.#hiddenLeadMs,
       // The shard asks `due` instead.
       sleep: () => {},
       random() {
@@ -221,7 +226,8 @@ export class Heap {
     }
     const wasi = {
       clock_time_get(_clock: number, _precision: bigint, at: number) {
-        part(at, 8).writeBigUInt64LE(BigInt(Math.floor(running().turn.nowMs * 1000)) * 1000n)
+        const { leadMs, nowMs } = running().turn
+        part(at, 8).writeBigUInt64LE(BigInt(Math.floor((nowMs - leadMs) * 1000)) * 1000n)
         return 0
       },
       random_get(at: number, lengthBytes: number) {

@@ -75,7 +75,7 @@ export class HeldCalls {
     // The next piece of a response belongs to work under way.
     if (request[0] === PLAIN_CALL && request.includes(BODY_READ)) return false
     const chainMs = chainStartOf(request)
-    const isAwaited = chainMs !== undefined && chainMs <= (sinceMs ?? 0)
+    const isAwaited = chainMs !== undefined && chainMs <= (sinceMs === undefined ? 0 : sinceMs - this.#host.lead())
     if (ticket >= 0 && !isAwaited) return this.#add(name, chainMs === undefined ? 'others' : 'ofClasses', [ticket], request)
     // It must not overtake the earlier calls of its caller.
     this.#flush(name, isAwaited ? ['ofClasses'] : undefined)

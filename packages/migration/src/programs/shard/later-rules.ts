@@ -3,7 +3,7 @@
  * was written. So a record is marked if a later rule has applied in it, and all other records stay readable for 3.1.0.
  */
 export class LaterRules {
-  /** Is false in the replay of an unmarked record, and while a node of 3.1.0 may have to take over. */
+  /** Is false in the replay of an unmarked record. */
   areAllowed = true
   /** Whether one has applied since the last record. */
   haveApplied = false

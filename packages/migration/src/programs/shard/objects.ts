@@ -230,7 +230,8 @@ export class Objects {
 
   /** How many objects have to pause. */
   get paused(): number {
-    return [...this.#store.state.traps.values()].filter((timesMs) => (timesMs.at(-MAX_TRAPS) ?? 0) + TRAP_WINDOW_MS > Date.now()).length
+    const nowMs = Date.now() + this.#host.lead()
+    return [...this.#store.state.traps.values()].filter((timesMs) => (timesMs.at(-MAX_TRAPS) ?? 0) + TRAP_WINDOW_MS > nowMs).length
   }
 
   /** Offers an object the versions that it has not seen. */
@@ -262,7 +263,7 @@ export class Objects {
 
   #turn(record: ObjectRecord, { request, ticket = -1, isForced = false }: Work): Buffer | Refusal {
     const inbox = request === undefined ? [] : [typeof request === 'string' ? Buffer.from(request) : request]
-    const turn: Turn = { call: request === undefined ? 'fire' : 'serve', inbox, ticket, nowMs: this.#host.now() }
+    const turn: Turn = { call: request === undefined ? 'fire' : 'serve', inbox, ticket, nowMs: this.#host.now(), leadMs: this.#host.lead() }
     this.#running = record.id
     const outcome = this.awake.run(record, turn, this.#around, isForced ? isAnything : isDeletion)
     if (outcome === undefined) return { message: FULL, retryMs: turn.nowMs + FULL_RETRY_MS }

@@ -40,10 +40,13 @@ export class Records {
 
   /** The time is infinite if no object has a timer. */
   get firstTimer(): { readonly atMs: number; readonly id: number } {
-    if (this.#firstTimer !== undefined) return this.#firstTimer
-    const [key] = this.#store.keys(keyOf(TABLE.timer, []), 1)
-    this.#firstTimer = key === undefined ? { atMs: Number.POSITIVE_INFINITY, id: 0 } : { atMs: numberIn(key), id: numberIn(key, 1) }
-    return this.#firstTimer
+    return (this.#firstTimer ??= this.timerFrom([]))
+  }
+
+  /** The first timer that does not come before a time and an id. */
+  timerFrom(place: readonly number[]): { readonly atMs: number; readonly id: number } {
+    const [key] = this.#store.keys(keyOf(TABLE.timer, []), 1, keyOf(TABLE.timer, place))
+    return key === undefined ? { atMs: Number.POSITIVE_INFINITY, id: 0 } : { atMs: numberIn(key), id: numberIn(key, 1) }
   }
 
   idOf(name: string): number | undefined {

@@ -5,6 +5,8 @@ import { WASM_PAGE_BYTES } from '../module/module-check.js'
 /** What a shard has of the world: the imports of docs/reference/wasm-abi.md, with bytes in the place of pointers. */
 export interface ShardHost {
   now(): number
+  /** How far `now` is ahead of the time of day. */
+  lead(): number
   random(): number
   secretBytes(lengthBytes: number): Buffer
   crypto(request: Uint8Array): Uint8Array
@@ -35,7 +37,7 @@ export const badRequest = (message: string): string => failureAnswer('ERR_PROGRA
 export const tooMany = (message: string): string => failureAnswer('ERR_PROGRAM_BAD_REQUEST', message, { details: { isFull: true } })
 
 /** Calls the imports of a program, with `memory` for the bytes that they take and give. */
-export function hostOver(imports: Imports, memory: EngineMemory): ShardHost {
+export function hostOver(imports: Imports, memory: EngineMemory, lead: () => number): ShardHost {
   const imported = (name: string, from = 'dwcp'): ((...values: number[]) => number) => Object(imports[from]?.[name])
   const receive = imported('receive')
   const reply = imported('reply')
@@ -56,6 +58,7 @@ export function hostOver(imports: Imports, memory: EngineMemory): ShardHost {
   }
   return {
     now: imported('now'),
+    lead,
     random: imported('random'),
     hold: imported('hold'),
     wake: imported('wake'),

@@ -27,11 +27,16 @@ export interface ShardInstance extends EngineInstance {
 const MAX_BYTES = 2 ** 31
 
 /** @throws `ERR_MIGRATION_UNSUPPORTED`, or what the engine throws. */
-export function instantiateShard({ bytes, maximumPages }: CheckedModule, imports: Imports, paging?: PagingOptions): ShardInstance {
+export function instantiateShard(
+  { bytes, maximumPages }: CheckedModule,
+  imports: Imports,
+  paging?: PagingOptions,
+  lead: () => number = () => 0,
+): ShardInstance {
   const pages = new PagedMemory(maximumPages * WASM_PAGE_BYTES, paging)
   const code = loadCode(bytes, pages.maxBytes)
   const memory = new engine.Memory({ initial: 1 })
-  const host = hostOver(imports, memory)
+  const host = hostOver(imports, memory, lead)
   const laterRules = new LaterRules()
   let opened: Shard | undefined
   const shard = (): Shard => (opened ??= new Shard(host, pages, code, laterRules))

@@ -67,6 +67,7 @@ export interface Spooled {
   readonly digest: string
   readonly request: string
   readonly nowMs: number
+  readonly leadMs?: number | undefined
   readonly seed?: number | undefined
   readonly key?: string | undefined
   readonly cryptoResults?: readonly string[]
@@ -141,6 +142,9 @@ export interface ShardState {
   /** The links whose objects have not all heard that they are gone. */
   readonly droppedLinks: (Pick<Link, 'number' | 'silentTicks'> & { readonly id: string })[]
   watchBlocks: number
+  /** The last lead, unless that is 0, and the place in the index of timers from which on objects have not been told of it. */
+  leadMs?: number | undefined
+  untold?: readonly [atMs: number, id: number] | undefined
   /** When readers and links are next counted as silent. */
   tickMs: number | undefined
 }

@@ -116,6 +116,13 @@ export class Shard {
     return { isFull: this.#store.isFull, notUpgraded: this.#store.state.notUpgraded, paused: this.#objects.paused }
   }
 
+  /** Whether a step of the time of day leaves all timers right. Older builds set theirs by the time of day. */
+  get bearsSteps(): boolean {
+    const { modules, version } = this.#store.state
+    const isSteady = (one: number): boolean => this.#versions.code(one).hasSteadyTimers
+    return !Number.isFinite(this.#objects.records.firstTimer.atMs) || [...modules, version].every(isSteady)
+  }
+
   /** Requests and other work take turns. @returns 1 if more may be left. */
   step(budget: number): 0 | 1 {
     const { state } = this.#store
@@ -123,6 +130,8 @@ export class Shard {
       state.incarnation = this.#host.secretBytes(16).toString('hex')
       if (!this.lacksEnv) this.#makeMainObject()
     }
+    const leadMs = this.#host.lead() || undefined
+    if (leadMs !== state.leadMs) Object.assign(state, { leadMs, untold: [0, 0] })
     for (let left = budget; left >= 0; left--) {
       const request = this.#host.receive()
       // Another notice may follow, and name the timer that is due.
@@ -293,12 +302,8 @@ export class Shard {
     const { state } = this.#store
     const nowMs = this.#host.now()
     const { atMs, id } = this.#objects.records.firstTimer
-    if (atMs <= nowMs) {
-      const record = this.#objects.byId(id)
-      if (record === undefined) throw new Error('a timer has no object')
-      this.#objects.blame(record)
-      this.#objects.fire(record)
-    }
+    if (atMs <= nowMs) this.#fire(id)
+    const hasTold = this.#tellOfStep()
     if (state.tickMs !== undefined && state.tickMs <= nowMs) {
       state.tickMs = undefined
       this.#readers.tick()
@@ -308,7 +313,24 @@ export class Shard {
     if (isSweepDue) this.#upgrades.sweep()
     const hasRead = this.#readers.work()
     const hasUnlinked = this.#links.work()
-    return this.#held.work() || atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
+    return this.#held.work() || atMs <= nowMs || isSweepDue || hasRead || hasUnlinked || hasTold
+  }
+
+  /** After a step, a schedule for a time of day may be due sooner than the index says. So each object with a timer gets a turn. */
+  #tellOfStep(): boolean {
+    const { state } = this.#store
+    if (state.untold === undefined) return false
+    const { atMs, id } = this.#objects.records.timerFrom(state.untold)
+    state.untold = Number.isFinite(atMs) ? [atMs, id + 1] : undefined
+    if (state.untold !== undefined) this.#fire(id)
+    return true
+  }
+
+  #fire(id: number): void {
+    const record = this.#objects.byId(id)
+    if (record === undefined) throw new Error('a timer has no object')
+    this.#objects.blame(record)
+    this.#objects.fire(record)
   }
 }
 

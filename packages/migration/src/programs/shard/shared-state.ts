@@ -30,7 +30,7 @@ export function enterSharedState(host: ShardHost, code: Code, { store, objects, 
   const heap = new Heap(code.engine)
   heap.load([code.snapshot])
   const run = (call: Turn['call']): readonly (readonly [number, Buffer])[] => {
-    const { sent, trap } = heap.run({ call, inbox, ticket: -1, nowMs: host.now() }, { ...host, log: () => {} })
+    const { sent, trap } = heap.run({ call, inbox, ticket: -1, nowMs: host.now(), leadMs: host.lead() }, { ...host, log: () => {} })
     if (trap !== undefined) throw new Error(trap)
     return sent
   }
@@ -51,7 +51,7 @@ export function enterSharedState(host: ShardHost, code: Code, { store, objects, 
     object([name, wakeMs]: [string, number | null]) {
       const record = objects.add(name, Buffer.concat(pieces))
       objects.records.setPresence(record, PRESENCE.kept)
-      objects.records.setWake(record, wakeMs ?? Number.POSITIVE_INFINITY)
+      objects.records.setWake(record, (wakeMs ?? Number.POSITIVE_INFINITY) + (code.hasSteadyTimers ? 0 : host.lead()))
       objects.records.write(record)
       ;[pieces, lastId] = [[], record.id]
     },

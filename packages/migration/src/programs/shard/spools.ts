@@ -59,7 +59,7 @@ export class Spools {
     const turns = [turn]
     const whole = { ...outcome, sent: [...outcome.sent] }
     const ask = (request: Buffer): Buffer | undefined => {
-      const next: Turn = { call: 'serve', inbox: [request], ticket: OWN_TICKET, nowMs: turn.nowMs }
+      const next: Turn = { call: 'serve', inbox: [request], ticket: OWN_TICKET, nowMs: turn.nowMs, leadMs: turn.leadMs }
       const { sent, trap } = heap.run(next, around)
       turns.push(next)
       for (const one of sent.filter(([ticket]) => ticket !== OWN_TICKET)) {
@@ -76,11 +76,11 @@ export class Spools {
   }
 
   /** @returns false if there is no room to note its request. */
-  add(spool: Spool, name: string, { inbox: [request = new Uint8Array(0)], nowMs, seed, key, cryptoResults }: Turn): boolean {
+  add(spool: Spool, name: string, { inbox: [request = new Uint8Array(0)], nowMs, leadMs, seed, key, cryptoResults }: Turn): boolean {
     const { state } = this.#store
     const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
     const drawn = { seed, key: key && base64(key), ...(cryptoResults && { cryptoResults: cryptoResults.map(base64) }) }
-    const spooled: Spooled = { name, digest: spool.digest, request: base64(request), nowMs, ...drawn }
+    const spooled: Spooled = { name, digest: spool.digest, request: base64(request), nowMs, leadMs: leadMs || undefined, ...drawn }
     const all = [...(state.spooled ?? []), [spool.stream, spooled] as const].filter(([, one]) => one.nowMs + STREAM_TIMEOUT_MS > nowMs)
     if (!hasRoomForReaders(this.#store, 2 * JSON.stringify(all).length)) return false
     state.spooled = new Map(all)
@@ -138,10 +138,10 @@ export class Spools {
   }
 }
 
-function turnOf({ request, nowMs, seed, key, cryptoResults = [] }: Spooled): Turn {
+function turnOf({ request, nowMs, leadMs = 0, seed, key, cryptoResults = [] }: Spooled): Turn {
   const drawn = { ...(seed !== undefined && { seed }), ...(key !== undefined && { key: Buffer.from(key, 'base64') }) }
   const results = cryptoResults.map((result) => Buffer.from(result, 'base64'))
-  return { call: 'serve', inbox: [Buffer.from(request, 'base64')], ticket: OWN_TICKET, nowMs, ...drawn, cryptoResults: results }
+  return { call: 'serve', inbox: [Buffer.from(request, 'base64')], ticket: OWN_TICKET, nowMs, leadMs, ...drawn, cryptoResults: results }
 }
 
 function bodyReadIn(request: Buffer): readonly unknown[] {

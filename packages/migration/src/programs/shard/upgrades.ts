@@ -180,7 +180,7 @@ export class Upgrades {
     const { interruptible, upgradedMs } = store.state
     if (setUps.untilMs(record) !== undefined) return false
     if (!record.isBusy || this.#host.now() < upgradedMs + GRACE_MS) return !record.isBusy
-    const methods = objects.ask(record, nodeRequest('atWork', setUps.lastEffectMs(record)))
+    const methods = objects.ask(record, nodeRequest('atWork', setUps.lastEffectMs(record) - this.#host.lead()))
     const lasting = Array.isArray(methods) ? methods.filter((method) => !interruptible.includes(method)).join(', ') : 'its work'
     if (lasting === '') return true
     objects.records.setNotUpgraded(record, `it waits for ${lasting} to end; to end that, upgrade with it in static interruptible`)

@@ -3,6 +3,7 @@ import { type ClassEngine, engineBytesOf, writeData } from '../module/class-engi
 import { lowestNumberOf, numberOf, requireMigrationsFrom } from '../module/class-migrations.js'
 import { importsEnv, moduleTraits } from '../module/class-module.js'
 import { compile } from '../module/engine-types.js'
+import { STEADY_EXPORT } from '../module/host-functions.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
 import type { ObjectRecord } from './records.js'
@@ -15,6 +16,7 @@ export interface Code extends ClassEngine {
   /** The heap before any object was made, as its difference from zeros. */
   readonly snapshot: Uint8Array
   readonly importsEnv: boolean
+  readonly hasSteadyTimers: boolean
 }
 
 /** What the heap of an object is stored against: the snapshot, and its base if it has one yet. */
@@ -49,6 +51,7 @@ export function loadCode(module: Uint8Array, maxMemoryBytes: number, known: Iter
     engineBytes: same?.engineBytes ?? engineBytes,
     snapshot: diffOf(image.buffer, initialPages, new ArrayBuffer(0)),
     importsEnv: importsEnv(module),
+    hasSteadyTimers: checked.layout.exports.has(STEADY_EXPORT),
   }
 }
 

@@ -157,7 +157,7 @@ test('lanes do not push other clients out, and a request whose answer was forgot
 
 /** Sends the requests and answers through the host state, as a move does. */
 function carried(clientRequests: ClientRequests): MailboxState {
-  const times = { nowMs: 0, sinceMs: 0, wakeMs: undefined, slices: 0, budget: 1, inputDigest: new Uint8Array(16) }
+  const times = { nowMs: 0, leadMs: 0, sinceMs: 0, wakeMs: undefined, slices: 0, budget: 1, inputDigest: new Uint8Array(16) }
   const rest = { begun: true, finished: false, more: false, memoryPages: 1, globals: [], seed: 1, random: [1, 2, 3, 4] } as const
   return decodeHostState(encodeHostState({ ...times, ...rest, mailbox: clientRequests.state() }), LIMITS).mailbox
 }

@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import { encode } from '@msgpack/msgpack'
+import { decode, encode } from '@msgpack/msgpack'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { opaqueParts, PartJoiner } from '../state-parts.js'
@@ -13,6 +13,7 @@ const STATE: HostState = {
   memoryPages: 17,
   globals: [0, -1, 2147483647, -(2n ** 63n), 2n ** 63n - 1n],
   nowMs: 1234.5678,
+  leadMs: 0,
   sinceMs: 0.25,
   wakeMs: Number.POSITIVE_INFINITY,
   more: false,
@@ -118,4 +119,10 @@ test('parts that lie about their kind, length or place are refused', () => {
   const twice = new PartJoiner('host', 1 << 30)
   twice.add(first)
   expect(() => twice.add(first)).toThrow(/wrong place/)
+})
+
+test.each([86_400_000, -2e12])('a lead of %i ms moves with the state, in a version that 3.4.0 refuses', (leadMs) => {
+  const bytes = encodeHostState({ ...STATE, leadMs })
+  expect(decodeHostState(bytes, LIMITS)).toEqual({ ...STATE, leadMs })
+  expect([bytes, encodeHostState(STATE)].map((one) => (decode(one, { useBigInt64: true }) as unknown[])[0])).toEqual([2, 1])
 })

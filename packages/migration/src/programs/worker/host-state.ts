@@ -26,6 +26,8 @@ export interface HostState {
   readonly globals: readonly (number | bigint)[]
   /** The program's clock in the last slice. */
   readonly nowMs: number
+  /** How far that clock is ahead of the program's time of day. */
+  readonly leadMs: number
   /** How much time has passed since then on the program's clock. */
   readonly sinceMs: number
   /** When the program wants to run again, on its own clock. If undefined, it runs at the next tick. */
@@ -43,6 +45,8 @@ export interface HostState {
 }
 
 const VERSION = 1
+/** Has the lead as its next field. 3.4.0 refuses it, and would otherwise run the program at a wrong time. */
+const VERSION_WITH_LEAD = 2
 export const INPUT_DIGEST_BYTES = 16
 export const MAX_CLIENT_NAME_BYTES = 256
 const MAX_GLOBALS = 100_000
@@ -61,7 +65,7 @@ export function encodeHostState(state: HostState): Uint8Array {
   while (later.at(-1)?.length === 0) later.pop()
   return encode(
     [
-      VERSION,
+      ...(state.leadMs === 0 ? [VERSION] : [VERSION_WITH_LEAD, state.leadMs]),
       state.begun,
       state.finished,
       state.memoryPages,
@@ -88,8 +92,10 @@ export function encodeHostState(state: HostState): Uint8Array {
 /** Decodes the host state that another node has sent, and checks every field. Throws `ERR_MIGRATION_STATE_INVALID`. */
 export function decodeHostState(bytes: Uint8Array, limits: MailboxLimits): HostState {
   const fields = new Fields(parse(bytes, limits), 'host state')
-  if (fields.number() !== VERSION) throw invalidState('a host state of another version')
+  const version = fields.number()
+  if (version !== VERSION && version !== VERSION_WITH_LEAD) throw invalidState('a host state of another version')
   const state = {
+    leadMs: version === VERSION ? 0 : fields.integer(Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER),
     begun: fields.boolean(),
     finished: fields.boolean(),
     memoryPages: fields.integer(65_536),
@@ -232,9 +238,9 @@ class Fields {
     return typeof value === 'number' ? value : this.#refuse('a number')
   }
 
-  integer(most: number): number {
+  integer(most: number, least = 0): number {
     const value = this.number()
-    return Number.isInteger(value) && value >= 0 && value <= most ? value : this.#refuse(`an integer from 0 to ${most}`)
+    return Number.isInteger(value) && value >= least && value <= most ? value : this.#refuse(`an integer from ${least} to ${most}`)
   }
 
   integers(most: number): readonly number[] {

@@ -4,7 +4,7 @@ import type { DwcpError } from '@dwcp/interface'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { instantiate, type ProgramInstance } from '../module/class-engine.js'
 import { type EngineMemory, engine } from '../module/engine-types.js'
-import { MAX_LOG_BYTES, WASI_MODULE } from '../module/host-functions.js'
+import { MAX_LOG_BYTES, STEADY_EXPORT, WASI_MODULE } from '../module/host-functions.js'
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter } from '../module/module-patch.js'
 import { flatMemory, type ProgramMemory } from '../module/program-memory.js'
@@ -18,6 +18,7 @@ import { MAX_CURRENT_WORK_BYTES } from './current-work.js'
 import { type HostState, INPUT_DIGEST_BYTES } from './host-state.js'
 import type { ProgramOptions } from './instance-options.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
+import { Failure, trapError } from './trap-error.js'
 import { wasiImports } from './wasi.js'
 
 /** With what the host adds, the reason of a failure still fits into its record. */
@@ -25,9 +26,6 @@ const MAX_REASON_LENGTH = 850
 const MAX_NOTE_BYTES = 32 << 10
 /** A program that has gone idle this often in front of a request for which it has no room will never make room. */
 const MAX_BLOCKED_SLICES = 10
-
-/** The program has called `fail`. */
-class Failure extends Error {}
 
 /**
  * One instance of a module, whose whole state can be read and set. It is deterministic: what it does follows from the inputs of its
@@ -48,8 +46,9 @@ export class Program {
   /** Whether the last slice left more to do. */
   more = true
   slices = 0
-  /** The program's clock in the last slice. */
+  /** The program's steady time in the last slice, and how far that is ahead of its time of day. */
   nowMs = 0
+  leadMs = 0
   wakeMs: number | undefined
   /** Whether the last slice has received a request. */
   hasReceived = false
@@ -58,6 +57,7 @@ export class Program {
   /** How many bytes of new requests one slice is shown at most. */
   admitBytes: number = Number.POSITIVE_INFINITY
   readonly #module: CheckedModule
+  readonly #hasSteadyTimers: boolean
   readonly #options: ProgramOptions
   readonly #crypto = new CryptoResults()
   #clientRequests: ClientRequests
@@ -87,17 +87,18 @@ export class Program {
     const imports = new Set(module.layout.imports.map(({ name }) => name))
     this.hasTimeOfDay = imports.has('clock_time_get')
     this.isClass = module.source !== undefined
+    this.#hasSteadyTimers = module.sleeps === true || module.layout.exports.has(STEADY_EXPORT)
     if (imports.has('random_get'))
       this.#secret = new SecretRandom({ key: options.key ?? new Uint8Array(randomBytes(SECRET_KEY_BYTES)), position: 0 })
     const wasi = wasiImports({
       view: (pointer, lengthBytes) => this.#view(pointer >>> 0, lengthBytes < 0 ? lengthBytes >>> 0 : lengthBytes),
-      nowMs: () => this.nowMs,
+      nowMs: (isTimeOfDay) => this.nowMs - (isTimeOfDay ? this.leadMs : this.#hiddenLeadMs),
       fillRandom: (bytes) => this.#secret?.fill(bytes),
       log: (text) => options.events.onLog(text),
     })
     try {
       const given = { dwcp: this.#imports(), [WASI_MODULE]: wasi }
-      this.sleepers = module.sleeps ? instantiateShard(module, given, options.paging) : undefined
+      this.sleepers = module.sleeps ? instantiateShard(module, given, options.paging, () => this.leadMs) : undefined
       this.instance = this.sleepers ?? instantiate(module, given, options.restoring)
     } catch (cause) {
       throw unsupported(`the engine refuses the module (${messageOf(cause)})`)
@@ -116,6 +117,17 @@ export class Program {
     return this.#clientRequests
   }
 
+  /** Whether a step of its time of day leaves its timers right. An older class sets them by the time of day, so it must have none. */
+  get bearsSteps(): boolean {
+    if (this.sleepers !== undefined) return this.sleepers.shard().bearsSteps
+    return this.#hasSteadyTimers || (this.isClass && !this.more && this.wakeMs === Number.POSITIVE_INFINITY)
+  }
+
+  /** A module without steady timers has the time of day as its only clock. */
+  get #hiddenLeadMs(): number {
+    return this.#hasSteadyTimers ? 0 : this.leadMs
+  }
+
   /**
    * Runs one slice.
    *
@@ -128,7 +140,7 @@ export class Program {
     const isSave = budget === 0 && this.sleepers !== undefined
     const requests = isSave ? [] : this.#clientRequests.admit(replayed.length > 0 ? undefined : this.admitBytes)
     const seeds = this.#begun ? undefined : { seed: this.#seed, ...(this.#secret && { key: this.#secret.state().key }) }
-    const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...seeds }
+    const input: SliceInput = { slice: this.slices, nowMs, budget, requests, ...seeds, ...(this.leadMs && { leadMs: this.leadMs }) }
     this.#inputDigest = extendInputDigest(this.#options.hash, this.#inputDigest, input)
     this.slices++
     this.nowMs = nowMs
@@ -200,7 +212,7 @@ export class Program {
   enter(former: HostState, parts: Uint8Array): Uint8Array | undefined {
     const { globals, memoryPages, secret } = this.state(0, 1)
     this.restore({ ...former, globals, memoryPages, ...(secret && { secret }), begun: false, more: true })
-    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + former.sinceMs, Date.now())
+    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + former.sinceMs, Date.now() + this.leadMs)
     const entering: Uint8Array[] = []
     for (const reader = new ByteReader(parts, invalidState); !reader.isAtEnd;) entering.push(reader.take(reader.varint()))
     this.#entering = []
@@ -217,10 +229,23 @@ export class Program {
 
   /** Lets a memory from before an upgrade go on with the clock, the random numbers and the clients of its successor. */
   rewind(saved: HostState, present: HostState): void {
-    const { begun, finished, globals, memoryPages } = saved
+    const { begun, finished, globals, leadMs, memoryPages } = saved
     const { secret: laterSecret, ...later } = present
     const secret = saved.secret && (laterSecret ?? this.#secret?.state())
-    this.restore({ ...later, begun, finished, globals, memoryPages, ...(secret && { secret }), wakeMs: undefined, more: true })
+    // The timers in the memory go by its own steady time, and the clock of a namesake may be behind that.
+    const nowMs = Math.max(saved.nowMs, present.nowMs, present.nowMs - present.leadMs + leadMs)
+    this.restore({
+      ...later,
+      nowMs,
+      leadMs,
+      begun,
+      finished,
+      globals,
+      memoryPages,
+      ...(secret && { secret }),
+      wakeMs: undefined,
+      more: true,
+    })
     if (this.hasTimeOfDay) this.nowMs += present.sinceMs
     // The memory still has the tickets of requests that were answered long ago. No new request may get one of those.
     this.#clientRequests.dropHeld(saved.mailbox.held?.nextTicket)
@@ -229,8 +254,10 @@ export class Program {
 
   /** Tells a class that later states of it have used numbers of events and effects, which it must not use again. */
   tellRewound(hasBegun: boolean): void {
-    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs, Date.now())
+    if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs, Date.now() + this.leadMs)
     if (!hasBegun || !this.isClass) return
+    // It numbers them by a clock that must never go back, and an older class has only its time of day for that.
+    if (!this.#hasSteadyTimers) Object.assign(this, { nowMs: this.nowMs - Math.min(0, this.leadMs), leadMs: 0 })
     this.#entering = []
     this.#guarded(() => this.#call('rewind'), 'rewind')
     this.#entering = undefined
@@ -244,6 +271,7 @@ export class Program {
       memoryPages: this.pages.lengthBytes / WASM_PAGE_BYTES,
       globals: this.#module.mutableGlobals.map((_, position) => this.#global(position)),
       nowMs: this.nowMs,
+      leadMs: this.leadMs,
       sinceMs,
       wakeMs: this.wakeMs,
       more: this.more,
@@ -273,6 +301,7 @@ export class Program {
     this.finished = state.finished
     this.more = state.more
     this.nowMs = state.nowMs
+    this.leadMs = state.leadMs
     this.wakeMs = state.wakeMs
     this.#seed = state.seed
     this.#random = new SeededRandom(state.random)
@@ -296,10 +325,10 @@ export class Program {
 
   #imports(): Readonly<Record<string, unknown>> {
     return {
-      now: () => this.nowMs,
+      now: () => this.nowMs - this.#hiddenLeadMs,
       random: () => this.#random.unit(),
       wake: (atMs: number) => {
-        this.wakeMs = Number.isNaN(atMs) ? undefined : atMs
+        this.wakeMs = Number.isNaN(atMs) ? undefined : atMs + this.#hiddenLeadMs
       },
       receive: (pointer: number, capacityBytes: number) => this.#receive(pointer >>> 0, capacityBytes >>> 0),
       reply: (pointer: number, lengthBytes: number) => this.#reply(this.#replyAt(pointer >>> 0, lengthBytes >>> 0)),
@@ -410,16 +439,7 @@ export class Program {
     try {
       return run()
     } catch (cause) {
-      // The author of a class knows nothing of slices, `leave` and `enter`.
-      const isOwnWords = this.isClass && cause instanceof Failure
-      const ofClass = where ? 'the upgrade has failed: ' : ''
-      const beginning = isOwnWords ? ofClass : `the program trapped in ${where ?? `slice ${this.slices - 1}`}: `
-      throw wasmError(
-        'ERR_WORKLOAD_TRAPPED',
-        beginning + messageOf(cause),
-        { slice: this.slices - 1, ...(this.#note !== undefined && { note: this.#note }) },
-        cause,
-      )
+      throw trapError(cause, { isClass: this.isClass, slice: this.slices - 1, where, note: this.#note })
     }
   }
 }

@@ -11,10 +11,11 @@ export type RecordContent =
   | { readonly kind: 'announced'; readonly input: RecordedInput }
   | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
   | { readonly kind: 'empty'; readonly sleptMs?: number }
+  | { readonly kind: 'lead'; readonly leadMs: number }
   | { readonly kind: 'revival' | 'start' }
 
 /** Only earlier versions write `announced` and `empty`. In `laterSlices`, a shard has followed rules that 3.1.0 lacks. */
-export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7, laterSlices: 11 } as const
+export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7, laterSlices: 11, lead: 13 } as const
 /** The first byte of a record that has the results of `crypto` for its last slice, and behind them a whole record of slices. */
 const WITH_RESULTS = 12
 /** Added to the kind of a record that confirms the announced slice before it. The check of that slice follows the kind. */
@@ -62,6 +63,9 @@ export function sleepRecord(sleptMs: number): Uint8Array {
   return new ByteWriter().u8(RECORD_KINDS.empty).varint(sleptMs).finish()
 }
 
+/** Says how far the clock of the following slices is ahead of their time of day. */
+export const leadRecord = (leadMs: number): Uint8Array => new ByteWriter().u8(RECORD_KINDS.lead).float64(leadMs).finish()
+
 /** By how much a sleep of this length must grow to be recorded again: a tenth, within limits. A crash takes about that from the clock. */
 export const sleepStepMs = (sleptMs: number): number => Math.min(60_000, Math.max(1000, sleptMs / 10))
 
@@ -97,6 +101,8 @@ export function decodeRecord(data: Uint8Array): RecordContent {
       while (!reader.isAtEnd) shown.push([reader.text16(), reader.varint()])
       return { kind: 'failure', message, shown }
     }
+    case RECORD_KINDS.lead:
+      return { kind: 'lead', leadMs: reader.float64() }
     case RECORD_KINDS.revival:
       return { kind: 'revival' }
     case RECORD_KINDS.start:

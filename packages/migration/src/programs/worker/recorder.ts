@@ -12,6 +12,7 @@ import {
   confirmationIn,
   decodeRecord,
   failureRecord,
+  leadRecord,
   RECORD_KINDS,
   type RecordedInput,
   sleepRecord,
@@ -104,7 +105,6 @@ export class Recorder {
   /** Whether the program has done something that no record describes. */
   #isSpoiled = false
   #waryUntilMs = 0
-  #hasOlderPeers = false
   #checkpointPages: Uint32Array = new Uint32Array(0)
   /** How far the clock has gone on since the last slice, according to the checkpoint and the log. */
   sleptMs: number
@@ -158,7 +158,7 @@ export class Recorder {
   /** Runs a slice at the last tick before `nowMs`, and records it. */
   slice(nowMs: number, budget: number, onInput: (input: SliceInput) => void): void {
     const ticks = Math.floor((nowMs - this.#program.nowMs) * TICKS_PER_MS)
-    this.#allowLaterRules(!this.#hasOlderPeers)
+    this.#allowLaterRules(true)
     const input = this.#program.slice(this.#clockAfter(ticks), budget)
     onInput(input)
     this.#record ??= new ByteWriter().u8(RECORD_KINDS.slices)
@@ -186,10 +186,10 @@ export class Recorder {
     this.#send(cryptoResults === undefined ? data : withResults(data, cryptoResults))
   }
 
-  /** Says whether a node that lacks the later rules of shards may have to replay what follows. One record has one set of rules. */
-  setOlderPeers(hasOlderPeers: boolean): void {
-    if (hasOlderPeers !== this.#hasOlderPeers) this.flush()
-    this.#hasOlderPeers = hasOlderPeers
+  /** Records that the program's lead has changed. The slices before that keep the former one. */
+  noteLead(): void {
+    this.flush()
+    this.#send(leadRecord(this.#program.leadMs))
   }
 
   /** Records a trap. The answers of its slice are dropped, since that slice is never replayed. */
@@ -231,6 +231,7 @@ export class Recorder {
     this.#allowLaterRules(record.kind === 'slices' && record.hasLaterRules === true)
     if (check !== undefined) this.#replaySlices(this.#announced === undefined ? [] : [this.#announced], check)
     this.#announced = record.kind === 'announced' ? record.input : undefined
+    if (record.kind === 'lead') this.#program.leadMs = record.leadMs
     if (record.kind === 'revival') this.#failure = null
     if (record.kind === 'empty') this.sleptMs = Math.max(this.sleptMs, record.sleptMs ?? 0)
     if (record.kind === 'failure') this.#replayFailure(record.message, record.shown)

@@ -47,6 +47,8 @@ function watch(module: Uint8Array, options: { readonly tickMs?: number; readonly
     tickMs: options.tickMs ?? 10,
     budget: 1,
     sinceMs: options.sinceMs ?? 0,
+    mayStep: () => false,
+    onStep() {},
     slice(nowMs, budget) {
       const blockage = program.takeBlockage()
       if (blockage) throw blockage

@@ -1,5 +1,7 @@
+import { CLOCK_TOLERANCE_MS } from '@dwcp/base'
 import type { CpuShare } from './cpu-share.js'
 import type { Program } from './program.js'
+import { onClockStep, ProgramClock, STEP_MS } from './program-clock.js'
 
 export interface RunLoopOptions {
   readonly sliceMs: number
@@ -8,6 +10,12 @@ export interface RunLoopOptions {
   /** How much time had passed on the program's clock since its last slice, on the node that it came from. */
   readonly sinceMs: number
   readonly share?: CpuShare
+  /** Whether `sinceMs` was measured until now, so that the time of day has nothing to add to it. */
+  readonly isMeasured?: boolean
+  /** Whether the program's time of day may step with its host's. */
+  mayStep(this: void): boolean
+  /** Is called before the first slice with another lead. */
+  onStep(): void
   /** Runs one slice of the program. */
   readonly slice: (nowMs: number, budget: number) => void
   onFinished(): void
@@ -38,8 +46,9 @@ export class RunLoop {
   #budget: number
   #throttleRatio = 0
   #pauseDueMs = 0
-  /** Program time minus the host's monotonic time, while running. */
-  #offsetMs = 0
+  /** A clock that has the time of day goes on while the program is stopped. */
+  #clock: ProgramClock | undefined
+  #steps: Disposable | undefined
   #sinceMs: number
   #immediate: NodeJS.Immediate | undefined
   #timer: NodeJS.Timeout | undefined
@@ -51,6 +60,7 @@ export class RunLoop {
     this.#options = options
     this.#budget = options.budget
     this.#sinceMs = options.sinceMs
+    if (options.isMeasured && program.hasTimeOfDay) this.#clock = new ProgramClock(this.nowMs, program.leadMs)
   }
 
   get running(): boolean {
@@ -64,21 +74,39 @@ export class RunLoop {
   }
   /** How much time has passed on the program's clock since its last slice. */
   get sinceMs(): number {
-    return this.#running ? Math.max(0, performance.now() + this.#offsetMs - this.#program.nowMs) : this.#sinceMs
+    return this.#running && this.#clock ? Math.max(0, this.#clock.steadyMs - this.#program.nowMs) : this.#sinceMs
+  }
+  get timeOfDayMs(): number {
+    return this.nowMs - (this.#clock ?? this.#program).leadMs
+  }
+  /** How far the program's time of day is ahead of the host's, if that is too much and it cannot be set back now. */
+  get aheadMs(): number | undefined {
+    const aheadMs = this.#running && this.#program.hasTimeOfDay ? (this.#clock?.aheadMs ?? 0) : 0
+    return aheadMs > CLOCK_TOLERANCE_MS && !this.#options.mayStep() ? Math.round(aheadMs) : undefined
   }
 
   start(): void {
     if (this.#running || this.#program.finished || this.#trapped) return
-    this.#offsetMs = this.#program.nowMs + this.#sinceMs - performance.now()
+    const { hasTimeOfDay, leadMs } = this.#program
+    if (this.#clock === undefined || !hasTimeOfDay) {
+      this.#clock = new ProgramClock(this.nowMs, leadMs)
+      if (hasTimeOfDay) this.#clock.catchUp()
+    }
     this.#running = true
-    this.#catchUp()
+    if (hasTimeOfDay) this.#steps = onClockStep(() => this.review())
     this.#schedule()
+  }
+
+  /** Call this when the host's clock has been set, or the program may now follow it. */
+  review(): void {
+    if (this.#running && this.#immediate === undefined && this.#pauseDueMs < MIN_PAUSE_MS) this.hold(this.#isHeld)
   }
 
   stop(): void {
     if (!this.#running) return
     this.#sinceMs = this.sinceMs
     this.#running = false
+    this.#steps?.[Symbol.dispose]()
     this.#unschedule()
   }
 
@@ -114,11 +142,16 @@ export class RunLoop {
 
   readonly #runSlice = (): void => {
     this.#unschedule()
-    if (!this.#running || this.#isHeld) return
-    this.#catchUp()
+    const clock = this.#clock
+    if (!this.#running || this.#isHeld || clock === undefined) return
     const startedMs = performance.now()
     try {
-      this.#options.slice(Math.max(this.#program.nowMs, startedMs + this.#offsetMs), this.#budget)
+      if (this.#program.hasTimeOfDay) clock.follow(this.#options.mayStep)
+      if (clock.leadMs !== this.#program.leadMs) {
+        this.#program.leadMs = clock.leadMs
+        this.#options.onStep()
+      }
+      this.#options.slice(Math.max(this.#program.nowMs, clock.steadyMs), this.#budget)
     } catch (error) {
       this.#trapped = true
       this.stop()
@@ -138,9 +171,9 @@ export class RunLoop {
     } else this.#schedule()
   }
 
-  /** A program that is ahead of this host's time of day keeps its lead, since its clock must neither go back nor stand still. */
-  #catchUp(): void {
-    if (this.#program.hasTimeOfDay) this.#offsetMs = Math.max(this.#offsetMs, Date.now() - performance.now())
+  /** Whether the program has a step to take. One that cannot is not woken, since the host's clock may be right again by its next slice. */
+  #hasStep(): boolean {
+    return this.#program.hasTimeOfDay && Math.abs(this.#clock?.aheadMs ?? 0) > STEP_MS && this.#options.mayStep()
   }
 
   /**
@@ -158,7 +191,7 @@ export class RunLoop {
     if (this.#pauseDueMs >= MIN_PAUSE_MS) return this.#pause()
     const { clientRequests, hasReceived, more, wakeMs } = this.#program
     const hasRequests = clientRequests.unreceived > 0
-    if (more || clientRequests.hasArrivals || (hasRequests && hasReceived)) return this.#runSoon()
+    if (more || clientRequests.hasArrivals || (hasRequests && hasReceived) || this.#hasStep()) return this.#runSoon()
     const askedMs = wakeMs === undefined ? this.#options.tickMs - this.sinceMs : wakeMs - this.nowMs
     const waitMs = hasRequests ? Math.min(askedMs, UNRECEIVED_MS) : askedMs
     if (waitMs === Number.POSITIVE_INFINITY) return

@@ -7,6 +7,8 @@ export interface SliceInput {
   readonly slice: number
   /** The value of `now()` in this slice. */
   readonly nowMs: number
+  /** How far `nowMs` is ahead of the program's time of day. It is absent until a host's clock has been set. */
+  readonly leadMs?: number
   /** The argument of `step`. */
   readonly budget: number
   /** Requests that became visible with this slice. */
@@ -24,8 +26,9 @@ const SCRATCH_BYTES = 64 << 10
 let scratch: Buffer | undefined
 
 /** The rolling digest after `input`: XXH3-128 over the digest before it and the input's fields, lengths first. */
-export function extendInputDigest(hash: Hash, before: Uint8Array, { slice, nowMs, budget, seed = -1, requests }: SliceInput): Uint8Array {
-  let mostBytes = before.length + 5 * 8
+export function extendInputDigest(hash: Hash, before: Uint8Array, input: SliceInput): Uint8Array {
+  const { slice, nowMs, leadMs, budget, seed = -1, requests } = input
+  let mostBytes = before.length + 6 * 8
   for (const { client, payload } of requests) mostBytes += 3 * 8 + 3 * client.length + payload.length
   const bytes = mostBytes <= SCRATCH_BYTES ? (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES)) : Buffer.allocUnsafeSlow(mostBytes)
   bytes.set(before)
@@ -37,6 +40,7 @@ export function extendInputDigest(hash: Hash, before: Uint8Array, { slice, nowMs
     bytes.set(payload, at)
     at += payload.length
   }
+  if (leadMs) at = bytes.writeDoubleBE(leadMs, at)
   return hash.xxh3_128(bytes.subarray(0, at))
 }
 

@@ -53,12 +53,13 @@ test('a recording has the key of random_get', async () => {
   expect((await replay(module, inputs, { maxMemoryBytes: 1 << 20 })).digest).toBe(stateDigest(program, hash))
 })
 
-test('the clock is the time of day before each slice, and does not follow it back', () => {
+test('without steady timers the clock is the time of day, does not follow it back, and says so', () => {
   vi.useFakeTimers({ now: 1_800_000_000_000, toFake: ['Date'] })
   onTestFinished(() => void vi.useRealTimers())
   const program = load(calling('clock_time_get', 0, 0n, 8))
   const slice = (nowMs: number): void => void program.slice(nowMs, 1)
-  const loop = new RunLoop(program, { sliceMs: 2, tickMs: 1e6, budget: 1, sinceMs: 0, slice, onFinished() {}, onTrapped() {} })
+  const steps = { mayStep: () => program.bearsSteps, onStep() {} }
+  const loop = new RunLoop(program, { sliceMs: 2, tickMs: 1e6, budget: 1, sinceMs: 0, slice, ...steps, onFinished() {}, onTrapped() {} })
   const hourAt = (hour: number): number => {
     vi.setSystemTime(1_800_000_000_000 + hour * 3_600_000)
     loop.onRequest()
@@ -67,6 +68,7 @@ test('the clock is the time of day before each slice, and does not follow it bac
   }
   loop.start()
   expect([1, 5, 2].map(hourAt)).toEqual([1, 5, 5])
+  expect(loop.aheadMs).toBeCloseTo(3 * 3_600_000, -5)
   loop.stop()
 })
 

@@ -4,12 +4,13 @@ import { MAX_LOG_BYTES, WASI_FUNCTIONS } from '../module/host-functions.js'
 export interface WasiHost {
   /** @throws RangeError outside of the memory */
   view(pointer: number, lengthBytes: number): Uint8Array
-  nowMs(): number
+  nowMs(isTimeOfDay: boolean): number
   fillRandom(bytes: Uint8Array): void
   log(text: string): void
 }
 
 const ERRNO = { success: 0, badf: 8, nosys: 52 } as const
+const REALTIME = 0
 const IOVEC_BYTES = 8
 
 /** The part of WASI preview 1 that needs no state outside of the workload. Every other function returns `NOSYS`. */
@@ -31,8 +32,8 @@ export function wasiImports(host: WasiHost): Readonly<Record<string, unknown>> {
     sched_yield: () => ERRNO.success,
     // The C library looks for directories until it gets this.
     fd_prestat_get: () => ERRNO.badf,
-    clock_time_get: (_clock: number, _precision: bigint, at: number) => {
-      data(at, 8).setBigUint64(0, BigInt(Math.floor(host.nowMs() * 1000)) * 1000n, true)
+    clock_time_get: (clock: number, _precision: bigint, at: number) => {
+      data(at, 8).setBigUint64(0, BigInt(Math.floor(host.nowMs(clock === REALTIME) * 1000)) * 1000n, true)
       return ERRNO.success
     },
     random_get: (pointer: number, lengthBytes: number) => {

@@ -15,26 +15,21 @@ import { DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { PendingLines } from './pending-lines.js'
 import { Program } from './program.js'
-import { type CheckpointBatch, type CheckpointEnd, type Failures, type RecordedSlices, Recorder, type RecorderState } from './recorder.js'
+import { sleepRecord } from './record-format.js'
+import { type CheckpointBatch, type CheckpointEnd, type Failures, Recorder, type RecorderState } from './recorder.js'
 import { RunLoop } from './run-loop.js'
 import type { SliceInput } from './slice-input.js'
 import { stateDigest } from './state-digest.js'
+import { endThread } from './trap-error.js'
 import {
   LATER,
   type LeftState,
   type LoadedEngine,
   plainError,
   type WasmStats,
-  type WorkerMessage,
+  type WorkerEvents,
   type WorkerSetup,
 } from './worker-protocol.js'
-
-export interface WorkerEvents {
-  /** @param isLast - Whether the program has received all requests that its slice can see. */
-  answered(id: number, payload: Uint8Array, isLast: boolean): void
-  sliced(slices: RecordedSlices): void
-  post(message: WorkerMessage): void
-}
 
 type Pages = Pick<CheckpointBatch, 'pages' | 'bytes'>
 type Declared = WorkerWorkload['handlers']
@@ -75,6 +70,7 @@ export class WorkerWorkload {
   readonly #lines = new PendingLines()
   readonly #upgrade = new ShardUpgrade()
   #isReplaying = false
+  #hasOlderPeers = false
   readonly #export = new ObjectExport()
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
@@ -102,6 +98,7 @@ export class WorkerWorkload {
   readonly handlers = {
     load: (setup: WorkerSetup): LoadedEngine | undefined => {
       this.#setup = setup
+      this.#hasOlderPeers = setup.hasOlderPeers === true
       this.#program = new Program(checkModule(setup.module, setup.limits.maxMemoryBytes, { skipsCode: true }), {
         hash: this.#hash,
         limits: setup.limits,
@@ -119,8 +116,8 @@ export class WorkerWorkload {
           onWork: () => this.#lines.beginWork(),
           onLog: (text) => {
             if (this.#isReplaying) return
-            const { hasTimeOfDay, isClass, nowMs } = this.#require(this.#program)
-            const line = { text, timeMs: hasTimeOfDay ? Math.floor(nowMs) : Date.now() }
+            const { hasTimeOfDay, isClass, leadMs, nowMs } = this.#require(this.#program)
+            const line = { text, timeMs: hasTimeOfDay ? Math.floor(nowMs - leadMs) : Date.now() }
             if (isClass && this.#recorder !== undefined) this.#lines.add(line)
             else this.#events.post({ kind: 'log', lines: [line] })
           },
@@ -203,7 +200,8 @@ export class WorkerWorkload {
         busyMs: loop.busyMs,
         longestSliceMs: loop.longestSliceMs,
         requestsWaiting: program.clientRequests.waiting,
-        nowMs: loop.nowMs,
+        nowMs: loop.timeOfDayMs,
+        ...(loop.aheadMs && { clockAheadMs: loop.aheadMs }),
         dirtyTracking: this.#dirty?.backend,
         maxMemoryBytes: this.#require(this.#setup).limits.maxMemoryBytes,
         ...(program.isHeapFull() && { isHeapFull: true }),
@@ -242,10 +240,15 @@ export class WorkerWorkload {
           if (lines.length > 0) this.#events.post({ kind: 'log', lines })
         },
       })
-      this.#recorder.setOlderPeers(this.#setup?.hasOlderPeers === true)
     },
     /** Shows that the worker responds, and renews `hasOlderPeers` of its setup. */
-    ping: (hasOlderPeers: boolean): void => this.#recorder?.setOlderPeers(hasOlderPeers),
+    ping: (hasOlderPeers: boolean): void => {
+      const haveLeft = this.#hasOlderPeers && !hasOlderPeers
+      this.#hasOlderPeers = hasOlderPeers
+      if (haveLeft) this.#loop?.review()
+    },
+    /** Takes for how long the program has slept, which its node has measured. */
+    wake: (sinceMs: number): void => this.#replay((recorder) => recorder.replay(sleepRecord(sinceMs)), true),
     replay: (records: readonly Uint8Array[]): void =>
       this.#replay((recorder) => {
         for (const record of records) recorder.replay(record)
@@ -284,11 +287,13 @@ export class WorkerWorkload {
     idleness: (): { sinceMs: number; waitMs: number; isBusy: boolean; hasTimeOfDay: boolean } => {
       const program = this.#require(this.#program)
       const loop = this.#require(this.#loop)
+      loop.review()
       const { clientRequests, hasTimeOfDay, isClass, more, wakeMs = 0 } = program
       const isIdle = loop.isIdle && !more && !clientRequests.hasArrivals && clientRequests.unreceived === 0 && !clientRequests.open
       if (isIdle) this.#recorder?.flush()
       const isBusy = isIdle && isClass && program.busy() > 0
-      return { sinceMs: loop.sinceMs, waitMs: isIdle ? wakeMs - loop.nowMs : 0, isBusy, hasTimeOfDay }
+      // A program whose clock is ahead stays awake, so that its node can report that.
+      return { sinceMs: loop.sinceMs, waitMs: isIdle && !loop.aheadMs ? wakeMs - loop.nowMs : 0, isBusy, hasTimeOfDay }
     },
     /** Gives how much work the program has under way, and stops it if there is none, or if told to stop it anyway. */
     stopUnlessBusy: (anyway?: boolean): number => {
@@ -358,11 +363,11 @@ export class WorkerWorkload {
     else this.#onInput(program.slice(nowMs, budget))
   }
 
-  #replay<Result>(replay: (recorder: Recorder) => Result): Result {
+  #replay<Result>(replay: (recorder: Recorder) => Result, isMeasured = false): Result {
     this.#isReplaying = true
     const result = replay(this.#require(this.#recorder))
     this.#isReplaying = false
-    this.#loop = this.#newLoop(this.#require(this.#program), 1, this.#require(this.#recorder).sleptMs)
+    this.#loop = this.#newLoop(this.#require(this.#program), 1, this.#require(this.#recorder).sleptMs, isMeasured)
     return result
   }
 
@@ -413,14 +418,17 @@ export class WorkerWorkload {
     return written
   }
 
-  #newLoop(program: Program, budget: number, sinceMs: number): RunLoop {
+  #newLoop(program: Program, budget: number, sinceMs: number, isMeasured = false): RunLoop {
     const { limits } = this.#require(this.#setup)
     return new RunLoop(program, {
       sliceMs: limits.sliceMs,
       tickMs: limits.tickMs,
       budget,
       sinceMs,
+      isMeasured,
       share: this.#share,
+      mayStep: () => !(this.#hasOlderPeers && this.#recorder) && program.bearsSteps,
+      onStep: () => this.#recorder?.noteLead(),
       slice: (nowMs, units) => {
         const blockage = program.takeBlockage()
         // Only a durable program can be revived without that request. Any other would lose its state by a failure.
@@ -437,11 +445,4 @@ export class WorkerWorkload {
     if (thing === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'the worker got a command before it was set up for it')
     return thing
   }
-}
-
-/** Whichever command has met a damaged file, the workload is loaded again. That verifies its checkpoint, and else a keeper takes over. */
-function endThread(error: Error): void {
-  queueMicrotask(() => {
-    throw error
-  })
 }

@@ -3,7 +3,7 @@ import { isDwcpError } from '@dwcp/interface'
 import { WORKLOAD_ERROR_CODES, type WorkloadErrorCode } from '../errors.js'
 import type { PagingOptions } from '../shard/paged-memory.js'
 import type { HostState } from './host-state.js'
-import type { Failures } from './recorder.js'
+import type { Failures, RecordedSlices } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
 import type { WasmLimits } from './worker-limits.js'
 
@@ -20,7 +20,7 @@ export interface WorkerSetup {
   /** The memory of a `CurrentWork`. */
   readonly currentWork?: SharedArrayBuffer | undefined
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
-  /** Whether a node that lacks the later rules of shards may have to replay the log. */
+  /** Whether a node of 3.4.0 may have to replay the log. */
   readonly hasOlderPeers?: boolean | undefined
   /** The files of a class that sleeps. */
   readonly paging?: PagingOptions | undefined
@@ -48,8 +48,10 @@ export interface WasmStats {
   readonly longestSliceMs: number
   /** The number of requests that were accepted and not answered yet. */
   readonly requestsWaiting: number
-  /** The program's clock, ms. */
+  /** The program's clock, ms. For one that reads the time of day, it is that. */
   readonly nowMs: number
+  /** Is set while its time of day is more than 10 s ahead of its node's, and cannot be set back. */
+  readonly clockAheadMs?: number | undefined
   /** How dirty pages are found while an export is under way. */
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
   /** The most memory that it may have. It may be unknown while the workload sleeps. */
@@ -115,3 +117,10 @@ export type WorkerMessage =
   /** Answers {@link CLEAR}. Nothing of this program follows. */
   | { readonly kind: 'cleared'; readonly isReusable: boolean }
   | { readonly kind: 'trapped'; readonly error: PlainError }
+
+export interface WorkerEvents {
+  /** @param isLast - Whether the program has received all requests that its slice can see. */
+  answered(id: number, payload: Uint8Array, isLast: boolean): void
+  sliced(slices: RecordedSlices): void
+  post(message: WorkerMessage): void
+}

@@ -1,4 +1,4 @@
-import { sleepUntilAborted } from '@dwcp/base'
+import { CLOCK_TOLERANCE_MS, sleepUntilAborted } from '@dwcp/base'
 import type { Parts } from '../loop/parts.js'
 import { digestOf } from '../specs/modules.js'
 import { BEGUN, type Begun, begunBackups, type Outcome, outcomeSteps } from '../store/backup-outcomes.js'
@@ -56,7 +56,8 @@ export class Attempts {
       const error = `it was interrupted, since ${writer} stopped before it had recorded the end of the backup`
       const found = contents.spec('backup', schedule ?? '')?.spec
       const spec = found?.kind === 'backup' ? found : undefined
-      const isLast = (former: Outcome | undefined): boolean => former === undefined || former.time <= time
+      const isLast = (former: Outcome | undefined): boolean =>
+        former === undefined || former.time <= time || Date.parse(former.time) > store.clock.nowMs() + CLOCK_TOLERANCE_MS
       const steps = [deleteLive(key), ...outcomeSteps(store, { kind: 'backup', tenant, spec }, { time, place, error }, isLast)]
       const record = { who, what: 'backup.run', subject: schedule, details: { place, tenant }, error }
       await audit.apply([record], steps, { conditions: [isAtRevision(LIVE + key, entry.revision)] })

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LinkedAbort, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
+import { ageMsOf, LinkedAbort, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
 import { type AddedOperation, defineOperation, hasAuthority, type OperationCall } from '@dwcp/core'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
@@ -271,8 +271,8 @@ export class Backups {
         const key = keyOf(spec)
         const pauseMs = last?.error === undefined && last !== undefined ? everyMs : Math.min(everyMs, RETRY_MS)
         // An outcome that could not be stored must not make this node write one backup after the other.
-        const sinceMs = store.clock.nowMs() - Math.max(Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0)
-        if (Math.abs(sinceMs) < pauseMs || !isOwn(spec)) continue
+        const timesMs = [Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0]
+        if (timesMs.some((ms) => ageMsOf(ms, store.clock.nowMs()) < pauseMs) || !isOwn(spec)) continue
         if (running.has(key) || this.#turns.isTaken(placeOf(spec).name)) continue
         attemptsMs.set(key, store.clock.nowMs())
         const cancel = new AbortController()

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { asError, ignoring, isSystemError, makeDirectory, messageOf, readFileLimited, renameOver, syncDirectory } from '@dwcp/base'
+import { ageMsOf, asError, ignoring, isSystemError, makeDirectory, messageOf, readFileLimited, renameOver, syncDirectory } from '@dwcp/base'
 import type { BackupAccess } from '@dwcp/core'
 import { createDeltaEncoder } from '@dwcp/core/delta'
 import { isDwcpError, type StoredBytes } from '@dwcp/interface'
@@ -27,7 +27,7 @@ export const fileOf = (name: string): string => (name.includes('/') ? `workload-
 export const damaged = (id: string, why: unknown): Error =>
   controlError('ERR_CONTROL_BACKUP_DAMAGED', `the backup ${id} is damaged or incomplete: ${messageOf(why)}`, { backup: id })
 
-/** The backups of a directory, oldest first. */
+/** The backups of a directory, sorted by their names. */
 export async function idsIn(root: string): Promise<readonly string[]> {
   const names = (await readdir(root).catch(ignoring('ENOENT'))) ?? []
   return names.filter((name) => ID.test(name)).sort()
@@ -84,7 +84,7 @@ export async function basesAfter(root: string, last: string | undefined, nowMs: 
   // A part whose last delta has saved less than half is written whole again, and an empty one is no base.
   const worthy = former.parts.filter(({ base, bytes, storedBytes }) => (base === undefined ? bytes > 0 : storedBytes <= bytes / 2))
   const bases = worthy.map(({ base = former.id, name }) => [name, base] as const)
-  return new Map(bases.every(([, base]) => nowMs - Date.parse(timeOf(base)) < BASE_MS) ? bases : [])
+  return new Map(bases.every(([, base]) => ageMsOf(Date.parse(timeOf(base)), nowMs) < BASE_MS) ? bases : [])
 }
 
 /** Those of these backups on which none builds that stays, newest first. */

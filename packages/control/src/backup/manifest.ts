@@ -50,6 +50,8 @@ export interface Origin {
 
 export interface Manifest {
   readonly id: string
+  /** Takes the place of `id` in sorting, if an earlier backup has a later name. */
+  readonly order?: string | undefined
   readonly cluster: string
   readonly node: string
   /** Earlier versions wrote none of these three. */
@@ -101,6 +103,7 @@ const Sealed = v.strictObject({
 const Text = v.string()
 const Schema = v.object({
   id: Id,
+  order: Maybe,
   cluster: Text,
   node: Text,
   origin: v.optional(v.object({ cluster: Text, ancestors: v.array(Text), series: Text })),
@@ -139,7 +142,7 @@ export function openManifest(bytes: Uint8Array, id: string): Manifest {
 
 /** The manifest that everybody can read of an encrypted backup. It has what is needed to list backups, and to keep or delete them. */
 export function coverOf(manifest: Manifest, key: BackupKey): Manifest {
-  const { auditHead, cluster, id, node, origin, schedule } = manifest
+  const { auditHead, cluster, id, node, order, origin, schedule } = manifest
   const encryption = key.encrypt()
   const pieces = [encryption.push(Buffer.from(JSON.stringify(manifest))), encryption.finish()]
   const parts = manifest.parts.map(({ base, bytes, name, storedBytes }) => ({
@@ -150,7 +153,7 @@ export function coverOf(manifest: Manifest, key: BackupKey): Manifest {
     base,
   }))
   const encrypted = { salt: key.salt, manifest: Buffer.concat(pieces).toString('base64') }
-  return { id, cluster, node, origin, schedule, storeDigest: '', auditHead, parts, leftOut: [], encrypted }
+  return { id, order, cluster, node, origin, schedule, storeDigest: '', auditHead, parts, leftOut: [], encrypted }
 }
 
 /** The real manifest inside a cover. @returns undefined if it has another key, or belongs to another backup */

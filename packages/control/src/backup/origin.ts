@@ -10,6 +10,7 @@ import { type Manifest, type Origin, type Summary, timeOf } from './manifest.js'
 /** A backup of a place. One of an earlier version has no `origin`, and one whose manifest cannot be read has no `cluster` either. */
 export interface Listed {
   readonly id: string
+  readonly order?: string | undefined
   readonly cluster?: string | undefined
   readonly origin?: Origin | undefined
   /** Present for a restic snapshot, unless an older version has written it. */
@@ -79,7 +80,7 @@ export function chooseBackup(place: string, backups: readonly Listed[], atMs: nu
     one.cluster === undefined ||
     last.cluster === undefined ||
     (one.origin && last.origin ? one.origin.cluster === last.origin.cluster : one.cluster === last.cluster) ||
-    (one.id < first.id && last.origin?.ancestors.includes(clusterOf(one) ?? '') === true)
+    (backups.indexOf(one) < backups.indexOf(first) && last.origin?.ancestors.includes(clusterOf(one) ?? '') === true)
   if (backups.every(isOfSameLine)) return last.id
   const newest = new Map(backups.flatMap((one) => (one.cluster ? [[clusterOf(one), `${timeOf(one.id)} of ${one.cluster}`] as const] : [])))
   const choices = [...newest.values()].sort().slice(-10).join(', ')

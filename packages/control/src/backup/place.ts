@@ -10,6 +10,7 @@ import { BASE_MS, damaged, type Hashing, idsIn, readManifest } from './directory
 import { BackupKey, wrongPassphrase } from './encryption.js'
 import { ID, type Manifest, summaryOf, timeOf, uncover } from './manifest.js'
 import { noteMount, requireMounted } from './mounts.js'
+import { inOrder } from './order.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
 import type { Watch } from './pieces.js'
 import type { WaitKind } from './turns.js'
@@ -120,10 +121,11 @@ export class Place {
   }
 
   async upload(manifest: Manifest): Promise<void> {
-    const { cluster, id, origin } = manifest
+    const { cluster, id, order, origin } = manifest
     const from = origin?.ancestors.map((one) => ['from', one]) ?? []
     const pairs = origin ? [['name', cluster], ['cluster', origin.cluster], ['series', origin.series], ...from] : []
     pairs.push(['summary', JSON.stringify(summaryOf(manifest))])
+    if (order !== undefined) pairs.push(['order', order])
     const tags = [TAG, id, ...pairs.map(([key, value = '']) => `${key}=${encodeURIComponent(value)}`)].flatMap((tag) => ['--tag', tag])
     await this.#whenUnlocked(['backup', '--quiet', ...tags, '--', ...(await idsIn(this.directory))], this.directory)
   }
@@ -141,7 +143,9 @@ export class Place {
     const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at)
     if (Number.isNaN(atMs)) throw backupError('write the time like 2030-01-31T12:00:00Z')
     const all = await this.list()
-    const earlier = all.filter((one) => Date.parse(timeOf(one.id)) <= atMs)
+    // A time goes by the names, which differ from the order only after a wrong clock.
+    const earlier =
+      at === undefined ? all : all.filter(({ id }) => Date.parse(timeOf(id)) <= atMs).sort((one, other) => (one.id < other.id ? -1 : 1))
     const id = chooseBackup(this.name, earlier, atMs, asker)
     if (id === undefined)
       throw backupError(`${this.name} has no backup${all[0] ? ` before ${at}: its first is of ${timeOf(all[0].id)}` : ''}`)
@@ -186,16 +190,15 @@ export class Place {
   /** The snapshots and their backups, oldest first. */
   async #snapshots(): Promise<readonly (Listed & { readonly snapshot: string })[]> {
     const snapshots = v.parse(Snapshots, await this.#restic(['snapshots', '--json', '--no-lock', '--tag', TAG])) ?? []
-    return snapshots
-      .flatMap(({ id: snapshot, tags }) => {
-        const pairs = new URLSearchParams(tags.join('&'))
-        const [name, cluster, series] = ['name', 'cluster', 'series'].map((key) => pairs.get(key) ?? undefined)
-        const origin = cluster && series ? { cluster, series, ancestors: pairs.getAll('from') } : undefined
-        const parsed = v.safeParse(SummaryTag, pairs.get('summary'))
-        const summary = parsed.success ? parsed.output : undefined
-        return tags.filter((tag) => ID.test(tag)).map((id) => ({ id, snapshot, cluster: name, origin, summary }))
-      })
-      .sort((one, other) => (one.id < other.id ? -1 : 1))
+    const listed = snapshots.flatMap(({ id: snapshot, tags }) => {
+      const pairs = new URLSearchParams(tags.join('&'))
+      const [name, cluster, series, order] = ['name', 'cluster', 'series', 'order'].map((key) => pairs.get(key) ?? undefined)
+      const origin = cluster && series ? { cluster, series, ancestors: pairs.getAll('from') } : undefined
+      const parsed = v.safeParse(SummaryTag, pairs.get('summary'))
+      const summary = parsed.success ? parsed.output : undefined
+      return tags.filter((tag) => ID.test(tag)).map((id) => ({ id, order, snapshot, cluster: name, origin, summary }))
+    })
+    return inOrder(listed)
   }
 
   /** Pruning excludes all other jobs, and restic before 0.16 cannot wait for a lock. */
@@ -242,10 +245,10 @@ export async function newScratch(work: string): Promise<string> {
 export async function listedIn(directory: string): Promise<readonly Listed[]> {
   const listed: Listed[] = []
   for (const id of await idsIn(directory)) {
-    const { cluster, origin } = (await readManifest(directory, id).catch(() => undefined)) ?? {}
-    listed.push({ id, cluster, origin })
+    const { cluster, order, origin } = (await readManifest(directory, id).catch(() => undefined)) ?? {}
+    listed.push({ id, order, cluster, origin })
   }
-  return listed
+  return inOrder(listed)
 }
 
 /** Deletes the bases that were kept for restic, unless they are `wanted`: at once those of a schedule, and others when they are too old to build on. */
@@ -253,7 +256,7 @@ export async function deleteUnusedBases(work: string, wanted: readonly string[],
   for (const name of (await readdir(work).catch(ignoring('ENOENT'))) ?? []) {
     const [isStaging, isOfSchedule] = STAGING.exec(name) ?? []
     const path = join(work, name)
-    if (isStaging && !wanted.includes(path) && (isOfSchedule || nowMs - (await stat(path)).mtimeMs > BASE_MS))
+    if (isStaging && !wanted.includes(path) && (isOfSchedule || Math.abs(nowMs - (await stat(path)).mtimeMs) > BASE_MS))
       await rm(path, { recursive: true, force: true })
   }
 }

@@ -55,7 +55,7 @@ function timeOfDamaged(error: unknown): string | undefined {
 /** Deltas share their base, so the backup before a damaged one is often damaged too. Only reading it tells. */
 async function soundBefore(place: Place, damagedTime: string, { asker, workload }: Wanted): Promise<Next | undefined> {
   const endMs = systemClock.monotonicMs() + SEARCH_MS
-  const [first] = await place.list()
+  const [first] = (await place.list()).map(({ id }) => id).sort()
   const tryBefore = async (later: string): Promise<{ readonly time: string; readonly next?: Next }> => {
     await using backup = await place.open(new Date(Date.parse(later) - 1).toISOString(), asker)
     const { id, parts } = backup.manifest
@@ -67,7 +67,7 @@ async function soundBefore(place: Place, damagedTime: string, { asker, workload 
     return { time, next: { time, isVerified } }
   }
   let tried: Awaited<ReturnType<typeof tryBefore>> = { time: damagedTime }
-  while (tried.next === undefined && first !== undefined && timeOf(first.id) < tried.time)
+  while (tried.next === undefined && first !== undefined && timeOf(first) < tried.time)
     tried = await tryBefore(tried.time).catch(async (error: unknown) => ({ time: timeOfDamaged(error) ?? (await Promise.reject(error)) }))
   return tried.next
 }

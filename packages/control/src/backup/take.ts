@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
+import { ageMsOf, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
 import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
 import { readGroupSettings } from '@dwcp/core/security'
@@ -16,7 +16,8 @@ import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
 import { basesAfter, Draft, deletable, idsIn, keyAfter } from './directory.js'
 import { MACHINE } from './machines.js'
-import { coverOf, idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart, workloadsIn } from './manifest.js'
+import { coverOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart, workloadsIn } from './manifest.js'
+import { placeAfter } from './order.js'
 import { type Listed, originFor } from './origin.js'
 import { listedIn, newScratch, type Place, type Progress } from './place.js'
 import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
@@ -89,14 +90,15 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
     if (key !== undefined && part.kind !== MACHINE) await soundBaseOf(part.name)
     packed.push(await draft.pack(part))
   }
-  // A clock that has gone back must not hide the newest backup behind older ones.
+  // Another writer may have added a backup meanwhile.
   const staged = await place.watch(idsIn(place.directory))
-  const newest = [...earlier.slice(-1).map((one) => one.id), ...staged.slice(-1)]
-  const id = idOf(Math.max(store.clock.nowMs(), ...newest.map((one) => Date.parse(timeOf(one)) + 1)), tenant)
+  const added = staged.filter((one) => !earlier.some(({ id }) => id === one)).map((id) => ({ id }))
+  const { id, order } = placeAfter([...earlier, ...added], store.clock.nowMs(), tenant)
   const flags = tenant === undefined ? node.flags().fleet : undefined
   const identity = taking.parts.some(({ name }) => name === 'authority') ? node.backups.identityDirectory : undefined
   const manifest = {
     id,
+    order,
     cluster: node.fleet.name,
     node: node.id,
     origin,
@@ -314,7 +316,7 @@ class Taking {
       } else if (keepers !== undefined || machines.has(workload)) missing.set(workload, undefined)
       else this.leftOut.push(`the workload ${workload}, which is not durable`)
     }
-    for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0;) {
+    for (let waitsSinceMs: number | undefined; missing.size > 0;) {
       for (const workload of missing.keys())
         await (machines.has(workload) ? inTurn(workload, () => this.#copyMachine(workload)) : this.#copy(workload)).then(
           () => missing.delete(workload),
@@ -322,10 +324,9 @@ class Taking {
         )
       signal.throwIfAborted()
       // The move of a machine takes as long as its disks need.
-      if (node.fleet.workloads().some(({ id, migration }) => migration && machines.has(id) && missing.has(id)))
-        endMs = Number.POSITIVE_INFINITY
-      endMs = Math.min(endMs, store.clock.nowMs() + PATIENCE_MS)
-      const isLate = store.clock.nowMs() >= endMs
+      if (node.fleet.workloads().some(({ id, migration }) => migration && machines.has(id) && missing.has(id))) waitsSinceMs = undefined
+      waitsSinceMs ??= store.clock.nowMs()
+      const isLate = ageMsOf(waitsSinceMs, store.clock.nowMs()) >= PATIENCE_MS
       for (const [workload, error] of missing) if (this.#skip(workload, error, isLate)) missing.delete(workload)
       if (missing.size > 0 && isLate) throw lacks([...missing].map(([workload, error]) => `the workload ${workload}: ${messageOf(error)}`))
       if (missing.size > 0) await sleep(store.clock, RETRY_MS, signal)

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { codeOf } from '@dwcp/base'
+import { CLOCK_TOLERANCE_MS, codeOf } from '@dwcp/base'
 import type { ClusterId, KeyId, NodeId, TrustChange, TrustDomain } from '@dwcp/interface'
 import * as v from 'valibot'
 import { readAuthority } from './chain.js'
@@ -14,6 +14,7 @@ import { Domain, KeyIdText, Name, PublicKeyText, Roles, Serial, type Statement, 
 const MEMBERS_MAX = 10_000
 const REVOKED_MAX = 20_000
 const INVITATIONS_MAX = 1000
+export const INVITATION_MAX_MS = 86_400_000
 const AUTHORITIES_MAX = 8
 /** Each authority signs a statement for its predecessor and one for its successor. */
 const VOUCHERS_MAX = 2 * AUTHORITIES_MAX
@@ -133,7 +134,9 @@ export function useInvitation(
     throw securityError('ERR_SECURITY_TOKEN_USED', 'the join token has been used by another node: if that was none of yours, revoke it')
   // The node may repeat its request because the answer was lost. It is still a member, unless it was revoked since.
   if (found.usedBy === keyId && state.members.some((member) => member.keyId === keyId && member.nodeId === nodeId)) return state
-  if (nowMs >= found.expiresAtMs) throw securityError('ERR_SECURITY_TOKEN', 'the join token has expired: ask for a new one')
+  // One that ends later than any may last was made by a clock which was ahead.
+  if (nowMs >= found.expiresAtMs || found.expiresAtMs > nowMs + INVITATION_MAX_MS + CLOCK_TOLERANCE_MS)
+    throw securityError('ERR_SECURITY_TOKEN', 'the join token has expired: ask for a new one')
   if (found.nodeId !== undefined && found.nodeId !== nodeId)
     throw securityError('ERR_SECURITY_TOKEN', `the join token is for "${found.nodeId}", not for "${nodeId}"`)
   const { roles, domain } = found

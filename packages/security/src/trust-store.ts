@@ -26,13 +26,21 @@ import type { Invitation, InviteOptions, Member, NodeTrust, TrustList, TrustOpti
 import { hasRecord, openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock, writeRecord } from './record-file.js'
 import { orderOf } from './signed-text.js'
 import { checkStatements } from './statements.js'
-import { changesBetween, invite, type MemberEntry, revoke, TRUST_RECORD, type TrustState, useInvitation } from './trust-state.js'
+import {
+  changesBetween,
+  INVITATION_MAX_MS,
+  invite,
+  type MemberEntry,
+  revoke,
+  TRUST_RECORD,
+  type TrustState,
+  useInvitation,
+} from './trust-state.js'
 
 /** How often to check for changes by another process while nobody calls a method. */
 const POLL_MS = 200
 const MINUTE_MS = 60_000
 const INVITATION_MINUTES = 10
-const INVITATION_MAX_MS = 24 * 60 * MINUTE_MS
 const BATCH = 64
 
 /**

@@ -93,6 +93,15 @@ test('a token admits once, within its time, and no other name or key in its plac
   await expect(trust.invite({ lifetimeMs: 86_400_001 })).rejects.toThrow(RangeError)
 })
 
+test('a token that was made by a clock which was far ahead does not last until then', async () => {
+  const { trust, clock } = await cluster()
+  const early = await openIdentity(place(), { nodeId: 'a', clock })
+  clock.jump(2 * 86_400_000)
+  const { token } = await trust.invite()
+  clock.jump(-2 * 86_400_000)
+  await expect(trust.admit(await early.joinRequest(token))).rejects.toMatchObject({ code: 'ERR_SECURITY_TOKEN' })
+})
+
 test('a token cannot take over the name of a member', async () => {
   const { trust, clock, join: joinCluster } = await cluster()
   await joinCluster('a')

@@ -43,7 +43,8 @@ export function nextBill(
     return { tenant, usdPerHour: Math.round((rates.get(tenant) ?? 0) * 1e9) / 1e9, usd: former.get(tenant)?.usd ?? 0 }
   })
   const isSame = shares.every(({ tenant, usdPerHour }) => usdPerHour === (former.get(tenant)?.usdPerHour ?? 0))
-  return isSame ? undefined : { sinceMs: bill?.sinceMs ?? nowMs, atMs: nowMs, shares }
+  // The time that a clock has gone back must not be billed again.
+  return isSame ? undefined : { sinceMs: bill?.sinceMs ?? nowMs, atMs: Math.max(nowMs, bill?.atMs ?? 0), shares }
 }
 
 /** A workload pays for the share of its machine's cores or memory that it reserves, whichever is larger. */

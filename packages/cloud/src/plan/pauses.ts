@@ -1,3 +1,4 @@
+import { ageMsOf } from '@dwcp/base'
 import type { PoolMachine } from '@dwcp/control'
 import type { Backoff } from './records.js'
 
@@ -14,7 +15,8 @@ const keyOf = ({ spot, type }: PoolMachine): string => (spot ? `${type} (spot)` 
 /** How often a type of machine has lately failed to come, and until when it is not ordered. */
 export function pauseOf(backoff: Backoff | undefined, machine: PoolMachine, nowMs: number): Pause {
   const pause = backoff?.types === undefined ? backoff : new Map(Object.entries(backoff.types)).get(keyOf(machine))
-  return pause === undefined || nowMs >= pause.untilMs + MAX_PAUSE_MS ? NO_PAUSE : pause
+  // No pause has begun sooner than this before its end.
+  return pause === undefined || ageMsOf(pause.untilMs - MAX_PAUSE_MS, nowMs) >= 2 * MAX_PAUSE_MS ? NO_PAUSE : pause
 }
 
 /** The pauses of a pool after one of its machines has come, or has been given up. */

@@ -1,4 +1,4 @@
-import { checkNumber, checkObject } from '@dwcp/base'
+import { ageMsOf, checkNumber, checkObject } from '@dwcp/base'
 import {
   bytesIn,
   millisecondsIn,
@@ -112,7 +112,8 @@ class PoolPlanner {
   }
 
   #awaitJoin(name: string, order: Order, missingMs: number): void {
-    if (this.#nowMs - order.sinceMs >= JOIN_MS) this.#change('give up', name, order, 'ending', 'it has not joined within 10 minutes')
+    if (ageMsOf(order.sinceMs, this.#nowMs) >= JOIN_MS)
+      this.#change('give up', name, order, 'ending', 'it has not joined within 10 minutes')
     else if (missingMs < MISSING_MS) return
     else if (order.calls >= CALLS_MAX) this.#change('give up', name, order, 'ending', `${CALLS_MAX} calls have not made it`)
     else this.#act('order again', name, { ...order, calls: order.calls + 1 }, 'the provider does not list it')
@@ -134,7 +135,7 @@ class PoolPlanner {
     const needy = short.find((workload) => !this.#hasOtherKeeper(workload, this.#expected()))
     if (needy !== undefined) this.#change('keep', name, order, 'joined', `no other node can keep a copy of ${needy}`)
     else if (isEmpty && short.length === 0) this.#change('give back', name, order, 'ending', 'it is drained')
-    else if (this.#nowMs - order.sinceMs >= DRAIN_MS)
+    else if (ageMsOf(order.sinceMs, this.#nowMs) >= DRAIN_MS)
       this.#change('keep', name, order, 'joined', 'it could not be drained within 10 minutes')
     else if (
       this.#expected().homeless.length > 0 &&

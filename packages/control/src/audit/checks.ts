@@ -1,3 +1,4 @@
+import { ageMsOf } from '@dwcp/base'
 import type { Health, TrustList } from '@dwcp/core'
 import type { Grant } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -188,7 +189,7 @@ function checkOutcomes({ contents, nowMs, store }: Evidence, kind: 'backup' | 'd
   if (lastOutcome(store, kind) === undefined) note(`the cluster has had no ${kind}`, false)
   for (const [tenant, { error, id, place, spec, succeeded, time, withoutAuthority }] of outcomesOf(store, kind)) {
     if (tenant !== undefined && contents.rules.tenant(tenant) === undefined) continue
-    const isRecent = nowMs - Date.parse(succeeded ?? '') <= withinMs
+    const isRecent = ageMsOf(Date.parse(succeeded ?? ''), nowMs) <= withinMs
     const age = `${isRecent ? 'within' : 'more than'} ${counted(Number((withinMs / 3_600_000).toPrecision(4)), 'hour', 'hours')}`
     // The failure of a schedule is named below, for as long as that schedule is declared.
     if (error === undefined) note(`${last(kind, tenant)} was at ${time}, ${age} before this report: ${id} in ${place}`, isRecent)

@@ -3,6 +3,7 @@ import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { chooseActions, isPaced } from '../plan/intake.js'
 import { isLater, memoAfter, releaseTakenBack } from '../plan/outcome.js'
 import type { Action, History, Memo, WorkloadState } from '../plan/plan-types.js'
+import { redated } from '../plan/redated.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { NEW_VERSION, putLive } from '../store/store.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
@@ -24,6 +25,8 @@ const COLLECT_MS = 10
 /** The loop rests so many times as long as a plan has taken, up to `mostMs`. Its node is a voter, and the group needs it too. */
 const REST = { ratio: 7, mostMs: 1_000 }
 const MODULES_MAX = 16
+/** A transaction has at most 128 steps. */
+const REDATED_MAX = 100
 const ORDERS: readonly Action['action'][] = ['start', 'upgrade', 'revive', 'move', 'end']
 
 /** The loop, while this node leads it. It records each decision before it acts, on condition that it still leads. */
@@ -130,6 +133,7 @@ export class Leader {
     const version = await this.#tidier.settleDeletions()
     if (contents.isPaused) this.#since = new Map()
     if (contents.isPaused || version !== store.get('version')?.revision) return false
+    if (await this.#redateMemos()) return false
     const { declared } = contents
     const beganMs = store.clock.monotonicMs()
     const { history } = this
@@ -148,6 +152,18 @@ export class Leader {
     }
     await this.#give(chosen)
     return false
+  }
+
+  /** Pauses and watches would otherwise last for as long as a clock was ahead. @returns whether any memo needed that. */
+  async #redateMemos(): Promise<boolean> {
+    const { contents, store } = this.#parts
+    const nowMs = store.clock.nowMs()
+    const steps = [...contents.memos()].flatMap(([name, memo]) => {
+      const next = this.#busy.has(name) ? undefined : redated(memo, nowMs)
+      return next === undefined ? [] : [putLive(`memos/${name}`, next)]
+    })
+    if (steps.length > 0) await this.#commit([], steps.slice(0, REDATED_MAX), [store.unchanged()])
+    return steps.length > 0
   }
 
   /** Records the decisions, and then gives their orders. */

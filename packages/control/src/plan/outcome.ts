@@ -4,7 +4,7 @@ import { isImageVersion } from '../specs/image-specs.js'
 import type { Release } from './health-types.js'
 import type { Action, Memo } from './plan-types.js'
 
-const RETRY_MS_MAX = 300_000
+export const RETRY_MS_MAX = 300_000
 /** A bad release serves until its rollback passes, so that must follow soon when a node or a link has recovered. */
 const BACK_RETRY_MS_MAX = 10_000
 const REASON_LENGTH_MAX = 500

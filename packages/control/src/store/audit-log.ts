@@ -1,4 +1,4 @@
-import { SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { ageMsOf, SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { Condition, Kv, KvEntry, TransactionStep } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -124,7 +124,7 @@ export class AuditLog {
     if (this.#waiting.length < this.#kept) this.#waiting.push(this.#stamp(entry))
     else this.#lost++
     this.#flushing ??= this.#flush().finally(() => (this.#flushing = undefined))
-    if (oldest === undefined || this.#store.clock.nowMs() - Date.parse(oldest.time) < PATIENCE_MS) await this.settle()
+    if (oldest === undefined || ageMsOf(Date.parse(oldest.time), this.#store.clock.nowMs()) < PATIENCE_MS) await this.settle()
   }
 
   /** Waits a moment for the entries that are not written yet. */

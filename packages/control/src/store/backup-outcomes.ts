@@ -186,7 +186,7 @@ export function schedulesOf(store: Store, specs: readonly StoredSpec[]): readonl
   return specs.flatMap(({ spec }) => {
     if (spec.kind !== 'backup') return []
     const last = outcomeOf(store, spec)
-    const lateMs = store.clock.nowMs() - Date.parse(last?.time ?? '') - millisecondsIn(spec.every)
+    const lateMs = Math.abs(store.clock.nowMs() - Date.parse(last?.time ?? '')) - millisecondsIn(spec.every)
     return [{ spec, last, isOverdue: lateMs > Math.max(millisecondsIn(spec.every), OVERDUE_MS) }]
   })
 }

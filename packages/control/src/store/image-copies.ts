@@ -106,7 +106,7 @@ export async function tendImages(parts: Parts): Promise<boolean> {
   if (store.revision < 0) return false
   const kept = await node.images.list()
   const isSpare = ([file, atMs]: readonly [string, number], needed: ReadonlySet<string>): boolean =>
-    !needed.has(PREFIX + file) && store.clock.nowMs() - atMs >= GRACE_MS
+    !needed.has(PREFIX + file) && Math.abs(store.clock.nowMs() - atMs) >= GRACE_MS
   let needed = neededImages(parts)
   if ([...kept].some((one) => isSpare(one, needed))) {
     // A member that has been away must not go by old specs.

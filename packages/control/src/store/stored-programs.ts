@@ -71,7 +71,7 @@ export const programBytes = async (store: Store, digest: string): Promise<number
 export function unusedPrograms(store: Store, used: ReadonlySet<unknown>): readonly string[] {
   return store
     .under('uploads/')
-    .flatMap(([digest, { value }]) => (used.has(digest) || store.clock.nowMs() - Number(value) < GRACE_MS ? [] : [digest]))
+    .flatMap(([digest, { value }]) => (used.has(digest) || Math.abs(store.clock.nowMs() - Number(value)) < GRACE_MS ? [] : [digest]))
 }
 
 /** The programs that a tenant has uploaded before its last change of a spec, and that no spec names. Those are former releases, oldest first. */

@@ -277,7 +277,7 @@ export class LoadedWorkloads {
 
   #overdue(): readonly ReportedProblem[] {
     const { clock, ownership, table } = this.#parts
-    const nowMs = clock.nowMs()
+    const nowMs = clock.monotonicMs()
     const isLoading = (id: WorkloadId): boolean =>
       table.find(id) === undefined && table.isDurable(id) && !this.failures.has(id) && table.status(id).status === 'recovering'
     const loading = ownership.allKnown(this.#parts.self).flatMap(({ workload }) => (isLoading(workload) ? [workload] : []))

@@ -10,6 +10,9 @@ import { type EarlyRecord, type FleetRecord, NEWS_PAGE, NewsPageSchema } from '.
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
 import { isNews, SMALL_FLEET } from './news-delays.js'
 
+/** What was told directly is written well within this time. */
+const UNWRITTEN_MS = 3_600_000
+
 interface DirectParts extends Pick<FleetViewParts, 'clock' | 'domains' | 'shared'> {
   readonly self: NodeId
   readonly group: Group | undefined
@@ -37,7 +40,9 @@ export class DirectNews {
 
   constructor(parts: DirectParts) {
     this.#parts = parts
-    this.#number = parts.early.writtenBy(parts.self) ?? 0
+    const written = parts.early.writtenBy(parts.self) ?? 0
+    // A former process has told higher numbers than it has written. If its clock was ahead, the time does not pass those.
+    this.#number = written > parts.clock.nowMs() ? written + UNWRITTEN_MS : written
     this.isAhead = this.#number > 0
   }
 

@@ -56,7 +56,9 @@ export class EarlyRecords {
   /** The records that have come after a position, the oldest first. */
   since(position: number): readonly (EarlyRecord & { readonly position: number })[] {
     const all = [...this.#early.values()].flatMap((records) => [...records.values()])
-    return all.filter((one) => one.position > position).sort((one, other) => one.position - other.position)
+    // A higher position is from a former process whose clock was ahead.
+    const after = position > this.#position ? 0 : position
+    return all.filter((one) => one.position > after).sort((one, other) => one.position - other.position)
   }
 
   writtenBy(node: NodeId): number | undefined {

@@ -1,5 +1,5 @@
 import type { OwnedMap, State } from '@dwcp/ass'
-import { Notifier, unlessLate } from '@dwcp/base'
+import { Notifier, SteadyDeadlines, unlessLate } from '@dwcp/base'
 import { type Clock, DwcpError, type Logger, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
@@ -35,11 +35,13 @@ export class JobBook {
   readonly #own = new Map<string, { readonly record: JobRecord; readonly bytes: number }>()
   /** The jobs that another node has ended, while their own has not said that it knows. */
   readonly #overruled = new Set<string>()
+  readonly #deadlines: SteadyDeadlines
   readonly #changed = new Notifier()
   #store: { readonly entries: OwnedMap<unknown>; readonly state: Pick<State, 'flush'> } | undefined
 
   constructor(parts: BookParts) {
     this.#parts = parts
+    this.#deadlines = new SteadyDeadlines(parts.clock, JOBS_KEPT.forMs)
   }
 
   open(entries: OwnedMap<unknown>, state: Pick<State, 'flush'>): Disposable {
@@ -142,6 +144,8 @@ export class JobBook {
     if (known !== undefined && !replaces(record, known)) return
     if (record.state !== 'running' && author === this.#parts.self && author !== record.node) this.#overruled.add(key)
     this.#records.set(key, record)
+    // Its time begins to count.
+    this.#isExpired(record)
     this.changes.send(record)
     this.#changed.notify()
   }
@@ -179,8 +183,8 @@ export class JobBook {
     this.#overruled.delete(key)
   }
 
-  #isExpired({ endedMs }: JobRecord): boolean {
-    return endedMs !== undefined && this.#parts.clock.nowMs() - endedMs > JOBS_KEPT.forMs
+  #isExpired(record: JobRecord): boolean {
+    return record.endedMs !== undefined && this.#deadlines.hasExpired(record, record.endedMs)
   }
 }
 

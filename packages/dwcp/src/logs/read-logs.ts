@@ -1,5 +1,5 @@
 // Gathers the log of a program from all nodes, since each has only the lines that were logged there.
-import { LinkedAbort, messageOf, Notifier, sleepUntilAborted } from '@dwcp/base'
+import { CLOCK_TOLERANCE_MS, LinkedAbort, messageOf, Notifier, sleepUntilAborted } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { LOGGED_NAME_LENGTH } from '@dwcp/program/wire'
 import * as v from 'valibot'
@@ -132,14 +132,28 @@ class Reading {
     const { limit = 1000, signal } = this.#options
     const workloads = this.#workloads()
     let lines: readonly LogLine[] = []
+    const placesMs = new WeakMap<LogLine, number>()
+    const placeOf = (line: LogLine): number => placesMs.get(line) ?? line.timeMs
     const gather = async (node: NodeId): Promise<void> => {
-      for (const workload of workloads)
-        for (let pages = 0, isAtEnd = false; !isAtEnd && pages < MAX_PAGES; pages++) {
-          const page = await this.#next(node, workload, false)
-          if (page === undefined) return
-          lines = latest(byTime([...lines, ...page.lines]), limit)
-          isAtEnd = page.isAtEnd
+      for (const workload of workloads) {
+        let own: readonly LogLine[] = []
+        let page: Page | undefined
+        for (let pages = 0; pages < MAX_PAGES && (pages === 0 || page?.isAtEnd === false); pages++) {
+          page = await this.#next(node, workload, false)
+          own = latest([...own, ...(page?.lines ?? [])], limit)
         }
+        // A line that a wrong clock has dated too late stays before those that were written after it.
+        let nextMs = Number.POSITIVE_INFINITY
+        for (const line of own.toReversed()) {
+          if (line.timeMs > nextMs + CLOCK_TOLERANCE_MS) placesMs.set(line, nextMs)
+          nextMs = Math.min(nextMs, line.timeMs)
+        }
+        lines = latest(
+          [...lines, ...own].sort((one, other) => placeOf(one) - placeOf(other)),
+          limit,
+        )
+        if (page === undefined) return
+      }
     }
     await Promise.all(this.#nodes().map(gather))
     signal.throwIfAborted()

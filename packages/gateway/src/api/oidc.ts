@@ -37,7 +37,7 @@ export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOption
   const fetchKeys = async (): Promise<JWTVerifyGetKey> => {
     const found = await fetchJson(page)
     if (found?.issuer !== issuer) throw new Error(`${page.href} does not describe this issuer`)
-    known = { keyIn: createLocalJWKSet(await fetchJson(secureUrl(String(found.jwks_uri)))), readMs: clock.nowMs() }
+    known = { keyIn: createLocalJWKSet(await fetchJson(secureUrl(String(found.jwks_uri)))), readMs: clock.monotonicMs() }
     return known.keyIn
   }
   /** All who ask within the cooldown share one reading, also one that has failed. */
@@ -45,16 +45,16 @@ export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOption
     if (reading !== undefined) return reading
     reading = fetchKeys()
     cooled = reading
-      .catch(() => (failedMs = clock.nowMs()))
+      .catch(() => (failedMs = clock.monotonicMs()))
       .then(() => sleep(systemClock, COOLDOWN_MS))
       .then(() => (reading = undefined))
     return reading
   }
   const keyOf: JWTVerifyGetKey = async (...token) => {
-    const ageMs = clock.nowMs() - (known?.readMs ?? Number.NEGATIVE_INFINITY)
+    const ageMs = clock.monotonicMs() - (known?.readMs ?? Number.NEGATIVE_INFINITY)
     if (known === undefined || ageMs > KEPT_MS) return (await read())(...token)
     const isDown = failedMs > known.readMs
-    if (ageMs > FRESH_MS && (!isDown || clock.nowMs() - failedMs > RETRY_MS)) {
+    if (ageMs > FRESH_MS && (!isDown || clock.monotonicMs() - failedMs > RETRY_MS)) {
       const renewed = read().catch(() => undefined)
       // Nobody waits twice for a provider that is down.
       if (!isDown) await renewed

@@ -9,6 +9,8 @@ import { findTenant } from '../http/tenant-gate.js'
 import type { ApiCaller } from './api-caller.js'
 
 const PREFIX = 'dwcp/tokens/'
+/** A token is taken this long before it was made, as a certificate is. */
+const EARLY_MS = 300_000
 const TOKEN = /^dwcp_([a-zA-Z0-9][a-zA-Z0-9.-]{0,62})_[\w-]{43}$/
 /** How long a caller waits for the group, if this member does not know its token. */
 const GROUP_WAIT_MS = 2000
@@ -49,6 +51,9 @@ export function addTokenOperations(node: DwcpNode, options: { readonly clock?: C
         const kv = await storeOf(node, signal)
         if (tenant !== undefined && (await findTenant(node, tenant)) === undefined)
           throw gatewayError('ERR_GATEWAY_NOT_FOUND', `there is no tenant ${tenant}: declare it with dwcp apply`)
+        const wrong = node.fleet.reportedProblems?.().find((one) => one.kind === 'clock' && one.node === node.id && !one.workload)
+        if (wrong && ttlMs !== undefined)
+          throw gatewayError('ERR_GATEWAY_BUSY', `${node.id} cannot tell when the token is to expire, since ${wrong.message}`)
         const token = `dwcp_${name}_${randomBytes(32).toString('base64url')}`
         const time = (afterMs: number): string => new Date(clock.nowMs() + afterMs).toISOString()
         const facts = { role, tenant, createdAt: time(0), createdBy: user, expiresAt: ttlMs === undefined ? undefined : time(ttlMs) }
@@ -99,6 +104,7 @@ export function addTokenOperations(node: DwcpNode, options: { readonly clock?: C
 
 interface Found {
   readonly caller: ApiCaller
+  readonly createdAt: string
   readonly expiresAt: string | undefined
 }
 
@@ -128,6 +134,9 @@ export class TokenCheck {
     tokens.set(token, found)
     if (found.expiresAt !== undefined && !(Date.parse(found.expiresAt) > this.#clock.nowMs()))
       throw tokenExpired(`the token has expired at ${found.expiresAt}`)
+    // A token that was made by a clock which was ahead would otherwise last longer by that much.
+    if (found.expiresAt !== undefined && Date.parse(found.createdAt) > this.#clock.nowMs() + EARLY_MS)
+      throw tokenExpired(`the token was made at ${found.createdAt}, so a clock was wrong or is wrong now: correct it, or replace the token`)
     return found.caller
   }
 
@@ -141,7 +150,11 @@ export class TokenCheck {
       if (name !== undefined) stored = storedOf(await this.#askGroup(PREFIX + name))
     }
     if (stored?.digest !== digest) throw gatewayError('ERR_GATEWAY_TOKEN', 'the token is not known, or was revoked')
-    return { caller: { user: `token:${name}`, role: stored.role, tenant: stored.tenant }, expiresAt: stored.expiresAt }
+    return {
+      caller: { user: `token:${name}`, role: stored.role, tenant: stored.tenant },
+      createdAt: stored.createdAt,
+      expiresAt: stored.expiresAt,
+    }
   }
 
   async #askGroup(key: string): Promise<KvEntry | undefined> {

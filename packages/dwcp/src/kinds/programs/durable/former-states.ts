@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { codeOf, isSystemError, makeDirectory, replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
+import { codeOf, isSystemError, makeDirectory, replaceFile, SteadyDeadlines, sleepUntilAborted, writeAll } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
 import * as v from 'valibot'
@@ -55,9 +55,11 @@ export class FormerStates implements Disposable {
   readonly #states = new Map<string, FormerState>()
   readonly #sending = new Set<string>()
   readonly #receiver: Disposable
+  readonly #deadlines: SteadyDeadlines
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#deadlines = new SteadyDeadlines(parts.clock, KEEP_MS)
     this.#directory = join(parts.dataDirectory, 'former-states')
     this.#receiver = parts.transport.receiveObject(CHANNEL, (from, { stream }) => this.#receive(from, stream))
   }
@@ -82,11 +84,11 @@ export class FormerStates implements Disposable {
 
   /** Deletes what is too old or no longer fits, and sends the owner what it should have. A failure is tried again at the next sweep. */
   review(id: WorkloadId, signal: AbortSignal): void {
-    const { clock, logger, ownership, self, settled } = this.#parts
+    const { logger, ownership, self, settled } = this.#parts
     const grant = ownership.known(id)
     const here = settled(id)
-    for (const [path, { untilMs }] of this.#statesOf(id)) {
-      const isUseless = clock.nowMs() >= untilMs || grant?.ended !== undefined || (here !== undefined && this.#find(here)?.path !== path)
+    for (const [path, state] of this.#statesOf(id)) {
+      const isUseless = this.#hasExpired(state) || grant?.ended !== undefined || (here !== undefined && this.#find(here)?.path !== path)
       const work = isUseless ? this.#remove(path) : grant && grant.owner !== self ? this.#send(path, grant.owner, signal) : undefined
       work?.catch((error: unknown) => logger.debug({ workload: id, error }, 'the state from before an upgrade stays here for now'))
     }
@@ -106,11 +108,14 @@ export class FormerStates implements Disposable {
     return this.#find(workload)?.formerProgram
   }
 
+  #hasExpired(state: FormerState): boolean {
+    return this.#deadlines.hasExpired(state, state.untilMs - KEEP_MS)
+  }
+
   /** The state from before the upgrade that gave the workload its present program. */
   #find(workload: DurableWorkload): (FormerState & { readonly path: string }) | undefined {
     const fitting = this.#statesOf(workload.id).filter(
-      ([, { life, program, untilMs }]) =>
-        life === workload.position?.life && program === workload.program && this.#parts.clock.nowMs() < untilMs,
+      ([, state]) => state.life === workload.position?.life && state.program === workload.program && !this.#hasExpired(state),
     )
     return fitting.map(([path, state]) => ({ ...state, path })).sort((one, other) => other.index - one.index)[0]
   }

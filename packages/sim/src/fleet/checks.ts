@@ -1,6 +1,7 @@
 // What a run demands of the fleet, beside the answers that each workload's ledger judges.
 
 import type { Caller } from './application.js'
+import { expectTrueTimes } from './clock-checks.js'
 import { storedCount } from './machine-driver.js'
 import { whyNotAtRest } from './moves.js'
 import type { NodeHost, NodeView } from './node-host.js'
@@ -72,6 +73,7 @@ export async function settle(run: Run): Promise<void> {
   }
   for (const { ledger } of run.workloads.values()) ledger.endLoss()
   await expectHealth(run)
+  await expectTrueTimes(run)
   if (fleet.promises.isUndamaged) await verifyCopies(run)
 }
 

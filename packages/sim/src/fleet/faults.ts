@@ -1,6 +1,7 @@
 // The kinds of faults. A new entry here is all that storms need to draw it.
 import type { Host } from '../system/host.js'
 import type { Impairment } from '../system/network.js'
+import { noteJump } from './clock-checks.js'
 import type { NodeHost } from './node-host.js'
 import type { MessageFault, Protocol } from './replication-tap.js'
 import type { Scene } from './run-state.js'
@@ -126,7 +127,11 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
   },
   'clock jump': {
-    begin: ({ between, fleet, on }) => set(on.host, 'skewMs', between(1000, 3_600_000) * (fleet.random.chance(0.5) ? 1 : -1)),
+    begin({ between, fleet, on, run }) {
+      const end = set(on.host, 'skewMs', between(1000, 3_600_000) * (fleet.random.chance(0.5) ? 1 : -1))
+      noteJump(run)
+      return end
+    },
   },
   'hung guest': {
     isSurvivable: true,

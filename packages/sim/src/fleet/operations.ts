@@ -1,5 +1,6 @@
 // What an operator does, by the commands of `dwcp`. A new entry here is all that schedules need to draw it.
 import type { Product } from '../bundle/load-product.js'
+import { watchBackup } from './clock-checks.js'
 import { FAULTS } from './faults.js'
 import type { Fleet } from './fleet.js'
 import { loseTenth, measureStarts, startMany } from './large-fleet.js'
@@ -79,8 +80,10 @@ async function backUp({ fleet, run }: Scene): Promise<void> {
   await insist(run, 'a backup', async () => {
     const counts = new Map([...run.workloads].flatMap(([id, { isServing, ledger }]) => (isServing ? [[id, ledger.acknowledged]] : [])))
     const keys = run.keys.length
+    const expectNewest = watchBackup(run)
     const isTaken = await succeeds(fleet.first, `backup run --to backups${passphraseOf(fleet)}`)
     if (isTaken) run.backup = { counts, keys }
+    if (isTaken) await expectNewest()
     return isTaken
   })
 }

@@ -32,6 +32,7 @@ export interface Run {
   readonly keys: string[]
   /** The workloads that a command has called lost. */
   readonly lost: Map<string, Loss>
+  hasClockJumped?: boolean
   /** How many entries each workload had acknowledged before the last backup began, and how many keys the store had. */
   backup?: { readonly counts: ReadonlyMap<string, number>; readonly keys: number }
 }

@@ -26,6 +26,8 @@ const PROMISED = {
   calledSleeper: 3000,
   starved: 30_000,
   gossip: 1000,
+  /** Until a wrong clock is a problem, and until that ends. */
+  clock: 15_000,
 } as const
 
 /** What each time may be exceeded by: for the ticks of timers, an entry in the group's log, and loading the workload. */
@@ -36,6 +38,8 @@ const STARVED_MARGIN_MS = 20_000
 const ELECTION_TIMEOUTS = { noticed: 2, over: 4 }
 /** The manual says "some seconds". */
 const GONE_MS = 6000
+/** A starved host is slow to notice the first failed probe, and to resume a workload. */
+const STARVED_FAILOVER_MS = 8000
 const POLL_MS = 50
 
 const within = ({ fleet }: Scene, what: string, promisedMs: number, whyNot: WhyNot): Promise<void> =>
@@ -146,6 +150,18 @@ export const TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void
     }
     if (sleeps(scene, workload)) await during(scene, 'idle clients', owner, check, 1)
   }),
+  'time a sleeper with a starved replica': withCopies(async (scene, copies) => {
+    const { owner, replica, workload } = copies
+    const { sleepAfterMs = 0 } = scene.fleet.options
+    const limitMs = PROMISED.starved + STARVED_FAILOVER_MS + electionMsOf(owner)
+    const cut = (): Promise<void> =>
+      during(scene, 'power cut', owner, () => failsOver(scene, copies, 'a sleeper to a starved replica', limitMs))
+    const check = async (): Promise<void> => {
+      await within(scene, 'an idle workload sleeps', sleepAfterMs + PROMISED.fallingAsleep, () => !isAsleep(workload) && 'it is awake')
+      await during(scene, 'starve', replica, cut, 0.1)
+    }
+    if (sleeps(scene, workload)) await during(scene, 'idle clients', owner, check, 1)
+  }),
   'time a starved replica': withCopies(async (scene, copies) => {
     const limitMs = PROMISED.starved + failoverAfterOf(copies.workload) + PROMISED.calledSleeper
     const check = (): Promise<void> => failsOver(scene, copies, 'a silent owner to a starved replica', limitMs)
@@ -175,6 +191,12 @@ export const TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void
         ['slow disk', (slowSyncs + 1) * (diskProbe + 1000), 1350],
       ] as const) ?? []
     return expectProblem(scene, fault, 'disk', { beginsMs, endsMs: syncMs + diskProbe })
+  },
+  /** With two nodes, nobody can tell whose clock is wrong. */
+  async 'time the problem of a wrong clock'(scene) {
+    const { nodes, options } = scene.fleet
+    if (nodes.length > 2 && !options.released?.length)
+      await expectProblem(scene, 'clock jump', 'clock', { beginsMs: PROMISED.clock, endsMs: PROMISED.clock, strength: 0.6 })
   },
   'time the problem of a starved host'(scene) {
     const ms = PROMISED.starved + STARVED_MARGIN_MS

@@ -11,11 +11,14 @@ export const KV_PATH = '/opt/dwcp/packages/migration/dist/workloads/kv.wasm'
 /** The release of a class whose calls all throw. */
 export const BAD_VERSION = 0
 
-const sourceOf = (version: number, sleeps: boolean): string => `export default class List {
+const sourceOf = (version: number, sleeps: boolean): string => `import { schedule, schedules } from '@dwcp/core/program'
+export default class List {
   ${sleeps ? 'static sleeps = true' : ''}
   count = 0
   last = ''
   isHealthy() { return ${version !== BAD_VERSION} }
+  remind(afterMs: number) { schedule(this, 'isHealthy', { afterMs }) }
+  times() { return [Date.now(), ...schedules(this).map(({ at }) => Number(at))] }
   append(name: string) {
     if (!this.isHealthy()) throw new Error('this release is bad')
     const previous = this.last

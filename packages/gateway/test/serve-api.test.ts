@@ -314,14 +314,14 @@ test('options of the wrong type are refused', async () => {
   expect(() => createApiClient('127.0.0.1:7480')).toThrow('is no URL')
 })
 
-test('tokens are still checked when the group has lost its majority', async () => {
-  await pair.b.close()
-  expect(await as('viewer').call('status', {})).toMatchObject({ id: 'a' })
-})
-
 test('a token that was made by a clock which was ahead does not last until then', async () => {
   await using later = await serveApi(pair.b, { clock: new ManualClock(Date.now() - 86_400_000) })
   const ask = async (token: string): Promise<unknown> => createApiClient(later.url, { token }).call('status', {})
   await expect(ask(await create('early', 'viewer', 60_000))).rejects.toThrow('so a clock was wrong')
   await expect(ask(tokens.viewer)).resolves.toBeDefined()
+})
+
+test('tokens are still checked when the group has lost its majority', async () => {
+  await pair.b.close()
+  expect(await as('viewer').call('status', {})).toMatchObject({ id: 'a' })
 })

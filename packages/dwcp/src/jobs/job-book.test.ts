@@ -3,19 +3,21 @@ import { expect, test } from 'vitest'
 import { JOBS_KEPT, JobBook } from './job-book.ts'
 import type { JobRecord } from './job-types.ts'
 
-const time = { nowMs: 1 }
-const open = (self = 'a'): JobBook =>
-  new JobBook({ self, clock: { ...systemClock, nowMs: () => time.nowMs }, logger: silentLogger, isUntrusted: (node) => node === 'guest' })
+const time = { nowMs: 1, stepMs: 0 }
+const clock = { ...systemClock, nowMs: () => time.nowMs + time.stepMs, monotonicMs: () => time.nowMs }
+const open = (self = 'a'): JobBook => new JobBook({ self, clock, logger: silentLogger, isUntrusted: (node) => node === 'guest' })
 const job = (id: string, more: Partial<JobRecord> = {}): JobRecord => ({
   ...{ id, kind: 'move', operation: 'migrate', workload: 'db', args: {}, node: 'a', state: 'running', startedMs: 1 },
   ...more,
 })
 
-test('an outcome is kept for a day, and a job that runs for as long as it does', async () => {
+test('an outcome is kept for a day however the clock is set, and a job that runs for as long as it does', async () => {
   const book = open()
   await Promise.all([book.write(job('long')), book.end(job('short'), { state: 'succeeded' })])
   time.nowMs += JOBS_KEPT.forMs
+  time.stepMs = JOBS_KEPT.forMs
   expect(book.all()).toHaveLength(2)
+  time.stepMs = 0
   time.nowMs++
   expect(book.all().map(({ id }) => id)).toEqual(['long'])
 })

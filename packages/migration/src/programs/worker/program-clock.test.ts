@@ -1,8 +1,7 @@
-import { uptime } from 'node:os'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { ProgramClock } from './program-clock.js'
-
-vi.mock('node:os', () => ({ uptime: vi.fn<() => number>(() => 0) }))
 
 const NOW_MS = 1_800_000_000_000
 const HOUR_MS = 3_600_000
@@ -34,8 +33,11 @@ test.each([
 ])('the steps %j leave the steady time and the lead at %j', (stepsMs, expected) => expect(after(...stepsMs)).toEqual(expected))
 
 test('the time for which the host was suspended has passed', () => {
+  const uptime = vi.spyOn(os, 'uptime').mockReturnValue(0)
+  syncBuiltinESMExports()
+  onTestFinished(() => (uptime.mockRestore(), syncBuiltinESMExports()))
   const clock = new ProgramClock(NOW_MS, 0)
-  vi.mocked(uptime).mockReturnValueOnce(HOUR_MS / 1000)
+  uptime.mockReturnValue(HOUR_MS / 1000)
   vi.setSystemTime(NOW_MS + HOUR_MS)
   clock.follow(() => true)
   expect([clock.steadyMs - NOW_MS, clock.leadMs]).toEqual([HOUR_MS, 0])

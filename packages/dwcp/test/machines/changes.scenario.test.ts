@@ -73,7 +73,7 @@ test('a machine without data has a drive for cloud-init, keeps its identity, and
   const a = await running({})
   const first = await seedOn(a)
   expect(first).toEqual([expect.stringContaining('instance-id')])
-  expect(await readFile(join(a.definitions, 'raw'), 'latin1')).toMatch(/"local-hostname":"vm".*"search":\["internal"]/s)
+  expect(await readFile(join(a.definitions, 'raw'), 'latin1')).toMatch(/"local-hostname":"vm".*Domains=internal/s)
   await stop(a)
   await change(a, { cpus: 2 })
   expect((await change(a, seed('one'))).pending).toContain('new data for cloud-init')

@@ -2,10 +2,11 @@
 import * as v from 'valibot'
 import { ANY_MAC } from '../cloned-args.js'
 import { BUILT_IN_BYTES } from '../definition.js'
-import { DEFAULT_NETWORK_CONFIG, makeSeed } from '../disks/built-in-drives.js'
+import { makeSeed } from '../disks/built-in-drives.js'
 import { fileOfVolume } from '../disks/fat-volume.js'
 import { serveImage } from '../disks/image-server.js'
 import { drawMachineId, holdsMetaData } from '../disks/machine-id.js'
+import { FORMER_NETWORK_CONFIG } from '../disks/search-domain.js'
 import { machineError } from '../errors.js'
 import { hostnameOf } from '../network/addresses.js'
 
@@ -60,13 +61,12 @@ export async function renewSeed(
       ?.toString('latin1')
       .replaceAll(ANY_MAC, (mac) => macs.get(mac.toLowerCase()) ?? mac),
   )
-  // The snapshot may be from before its machine was put on a bridge.
-  const networkConfig = isBridged && given === DEFAULT_NETWORK_CONFIG ? undefined : given
+  const networkConfig = given === FORMER_NETWORK_CONFIG ? undefined : given
   const data = {
     userData: Buffer.from(userData, 'latin1'),
     networkConfig: networkConfig === undefined ? undefined : Buffer.from(networkConfig, 'latin1'),
   }
-  const identity = { hostname: hostnameOf(id), machineId: drawMachineId(), isOnLan }
+  const identity = { hostname: hostnameOf(id), machineId: drawMachineId(), isOnLan, hasCable: !isBridged }
   const bytes = makeSeed({ ...data, ...identity, digest: former.output['dwcp-data'] }, volumeBytes)
   await image.client.write([{ offsetBytes: 0, lengthBytes: bytes.length, bytes }])
   await image.client.flush()

@@ -8,15 +8,17 @@ import { messageOf, readFileLimited } from '@dwcp/base'
 import { BUILT_IN_BYTES, type DriveRole, type MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
-import { addressText, DOMAIN, GUEST_MAC, NAME_SERVER } from '../network/addresses.js'
 import { fatVolume } from './fat-volume.js'
 import { removeFormerKeys } from './former-keys.js'
 import { takeMachineId } from './machine-id.js'
+import { addSearchDomain } from './search-domain.js'
 
 interface Seed {
   readonly hostname: string
   readonly userData: string | Uint8Array
   readonly networkConfig: string | Uint8Array | undefined
+  /** Whether the guest has a cable that ends in its node. */
+  readonly hasCable?: boolean
   /** Tells later whether the drive has the same data. */
   readonly digest?: string | undefined
   /** Present if the guest is a copy of another, and is to take this machine id. */
@@ -40,16 +42,6 @@ const OVMF = [
 ]
 /** Both files of a seed fit on its file system of 1,440 KiB. */
 const MAX_SEED_FILE_BYTES = 512 << 10
-/**
- * The network of a guest on a node's cable, unless its user gives another. Cloud-init would choose DHCP by itself, but Debian's
- * systemd-networkd ignores the search domain of a lease. The card keeps the name that the guest gives it.
- */
-export const DEFAULT_NETWORK_CONFIG: string = JSON.stringify({
-  version: 2,
-  ethernets: {
-    eth0: { match: { macaddress: GUEST_MAC }, dhcp4: true, nameservers: { addresses: [addressText(NAME_SERVER)], search: [DOMAIN] } },
-  },
-})
 
 /** Writes the first content of a built-in drive into a qcow2 image of zeros. */
 export async function fillBuiltInDrive(role: DriveRole, image: string, definition: MachineDefinition): Promise<void> {
@@ -95,7 +87,8 @@ async function prepareSeed(folder: string, { cloudInit = {}, file, name, ports }
   const seed = {
     hostname,
     userData: userData === undefined ? '' : await read(userData),
-    networkConfig: networkConfig === undefined ? ports && DEFAULT_NETWORK_CONFIG : await read(networkConfig),
+    networkConfig: networkConfig === undefined ? undefined : await read(networkConfig),
+    hasCable: ports !== undefined,
   }
   const filename = join(folder, 'seed')
   await writeFile(filename, makeSeed(seed, BUILT_IN_BYTES['cloud-init']))
@@ -103,17 +96,21 @@ async function prepareSeed(folder: string, { cloudInit = {}, file, name, ports }
 }
 
 /** The file system that cloud-init's source NoCloud looks for, with a new identity. */
-export function makeSeed({ digest, hostname, isOnLan, machineId, networkConfig, userData }: Seed, sizeBytes: number): Buffer {
+export function makeSeed({ digest, hasCable, hostname, isOnLan, machineId, networkConfig, userData }: Seed, sizeBytes: number): Buffer {
   // In the mode "local", cloud-init runs its hooks before the network is up. It could then fetch no data that is included.
   const isEarly = machineId !== undefined && isOnLan && !/^#include|x-include/im.test(Buffer.from(userData).toString('latin1'))
   const own = { 'dwcp-data': digest, 'dwcp-machine-id': machineId, dsmode: isEarly ? 'local' : undefined }
-  // A seed without user data says nothing about keys, and must not lock the guest's users out.
-  const hooks = (machineId === undefined ? '' : takeMachineId(machineId)) + (userData.length > 0 ? removeFormerKeys() : '')
+  const hooks = [
+    ...(machineId === undefined ? [] : [takeMachineId(machineId)]),
+    ...(hasCable && networkConfig === undefined ? [addSearchDomain()] : []),
+    // A seed without user data says nothing about keys, and must not lock the guest's users out.
+    ...(userData.length > 0 ? [removeFormerKeys()] : []),
+  ]
   const files = {
     'meta-data': Buffer.from(JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, ...own })),
     'user-data': Buffer.from(userData),
     ...(networkConfig !== undefined && { 'network-config': Buffer.from(networkConfig) }),
-    ...(hooks !== '' && { 'vendor-data': Buffer.from(hooks) }),
+    ...(hooks.length > 0 && { 'vendor-data': Buffer.from(`#cloud-boothook\n#!/bin/sh\n${hooks.join('')}`) }),
   }
   return fatVolume('CIDATA', files, sizeBytes)
 }

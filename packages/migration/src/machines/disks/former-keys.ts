@@ -5,13 +5,12 @@
 const PUBLIC_KEY = 'AAAA(B3NzaC1|C3NzaC1|E2VjZHNh|GnNr|InNr)[0-9A-Za-z+/]{56,}'
 
 /**
- * Gives the vendor data that removes the keys which former seeds have named, and the present one does not. Such a hook runs before
+ * Gives the script that removes the keys which former seeds have named, and the present one does not. Such a hook runs before
  * cloud-init adds the present keys. An instance that a node has not named is of a system that has run elsewhere, and keeps its keys.
  *
  * @param root - The root of the guest's files.
  */
-export const removeFormerKeys = (root = ''): string => String.raw`#cloud-boothook
-#!/bin/sh
+export const removeFormerKeys = (root = ''): string => String.raw`
 cd ${root}/var/lib/cloud && [ ! -e instance/dwcp-keys-removed ] || exit 0
 for former in instances/????????-????-????-????-????????????; do
   grep -qs NoCloud "$former/datasource" && grep -ahosE '${PUBLIC_KEY}' "$former/user-data.txt" "$former/cloud-config.txt"

@@ -30,8 +30,7 @@ export async function holdsMetaData(paths: readonly string[], text: string, sign
  *
  * @param root - The root of the guest's files.
  */
-export const takeMachineId = (machineId: string, root = '/'): string => `#cloud-boothook
-#!/bin/sh
+export const takeMachineId = (machineId: string, root = '/'): string => `
 (
 cd ${root} && [ "$(cat var/lib/cloud/dwcp-machine-id 2>/dev/null)" != ${machineId} ] || exit 0
 for file in etc/machine-id var/lib/dbus/machine-id; do

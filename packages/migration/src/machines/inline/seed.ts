@@ -7,9 +7,10 @@ import { gunzip, gzip } from 'node:zlib'
 import * as v from 'valibot'
 import { readDisk, writeDisk } from '../containers/disk-access.js'
 import { BUILT_IN_BYTES, type MachineDefinition } from '../definition.js'
-import { DEFAULT_NETWORK_CONFIG, makeSeed } from '../disks/built-in-drives.js'
+import { makeSeed } from '../disks/built-in-drives.js'
 import { fileOfVolume } from '../disks/fat-volume.js'
 import { drawMachineId, machineIdIn } from '../disks/machine-id.js'
+import { FORMER_NETWORK_CONFIG } from '../disks/search-domain.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -62,7 +63,7 @@ export async function holdsSeed(files: MachineFiles, data: SeedData): Promise<bo
 export async function readDefaultSeed(files: MachineFiles): Promise<SeedData | undefined> {
   const volume = await readDisk(files, 0, WAITING_AT, 'cloud-init')
   const [userData, networkConfig] = ['user-data', 'network-config'].map((name) => fileOfVolume(volume, name)?.toString())
-  const isDefault = userData !== undefined && (networkConfig ?? DEFAULT_NETWORK_CONFIG) === DEFAULT_NETWORK_CONFIG
+  const isDefault = userData !== undefined && (networkConfig ?? FORMER_NETWORK_CONFIG) === FORMER_NETWORK_CONFIG
   return isDefault ? { userData, networkConfig: undefined } : undefined
 }
 
@@ -74,12 +75,10 @@ export async function writeSeed(
   data: SeedData,
   keepsWaiting = false,
 ): Promise<void> {
-  // Without a configuration, cloud-init asks the LAN by DHCP.
-  const { networkConfig = bridge === undefined ? DEFAULT_NETWORK_CONFIG : undefined, userData } = data
   // A clone may get other data before its first boot.
   const machineId = isCopy ? drawMachineId() : machineIdIn(fileOfVolume(await readDisk(files, 0, WAITING_AT, 'cloud-init'), 'meta-data'))
   const identity = { hostname: hostnameOf(id), machineId, isOnLan: bridge !== undefined }
-  const volume = makeSeed({ userData, networkConfig, ...identity, digest: digestOf(data) }, WAITING_AT)
+  const volume = makeSeed({ ...data, ...identity, hasCable: bridge === undefined, digest: digestOf(data) }, WAITING_AT)
   await writeDisk({ files, qemu, index: 'cloud-init' }, 0, keepsWaiting ? volume : Buffer.concat([volume], BUILT_IN_BYTES['cloud-init']))
 }
 

@@ -20,7 +20,7 @@ const HARMLESS =
   kv.range kv.put kv.changes kv.settings kv.lock kv.renew-lock kv.release-lock kv.backup kv.export token.create token.list peer.card
   state.get state.maps state.list state.watch state.conflicts state.consistency
   stop start pause resume reboot power-button grow-disk console.read console.type objects objects.export env.list logs.read
-  exec exec.read exec.write exec.signal exec.resize exec.close change-machine snapshot.take snapshot.clone
+  exec exec.read exec.write exec.signal exec.resize exec.close change-machine snapshot.take snapshot.clone export-disks
   jobs.cancel link-mode undrain losses copies.verify group.survey backup.list backup.drill backup.records backup.restore`.split(/\s+/)
 
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-orders-'))

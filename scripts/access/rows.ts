@@ -12,7 +12,7 @@ export const OPERATIONS = rowsOf({
     secret.set secret.delete logs.read pause resume reboot power-button grow-disk change-machine console.read console.type exec exec.read
     exec.write exec.signal exec.resize exec.close stop start delete-disks snapshot.take snapshot.restore snapshot.delete snapshot.clone
     losses copies.verify program.put spec.apply spec.rollback spec.delete`,
-  admin: `migrate prefetch drain undrain objects.export link-mode fleet-security flags.set flags.kill flags.restore flags.rollout
+  admin: `migrate prefetch drain undrain objects.export export-disks link-mode fleet-security flags.set flags.kill flags.restore flags.rollout
     flags.rollout-stop group.reconfigure group.switch group.bury group.survey group.recover kv.range kv.put kv.delete kv.changes
     kv.settings kv.compact kv.lock kv.renew-lock kv.release-lock kv.export kv.import state.write state.get state.maps state.list state.watch state.conflicts
     state.consistency audit.report control.pause token.create token.list token.revoke peer.reclaim`,
@@ -28,7 +28,7 @@ const snapshot = { ...workload, name: 'nightly' }
 /** The operations that tenants may call, each with arguments that aim at what `shop` has. No tenant may call any other. */
 export const OF_TENANTS: Readonly<Record<string, object>> = {
   ...rowsWith(workload, 'figures objects objects.export env.list logs.read pause resume reboot power-button console.read stop start'),
-  ...rowsWith(workload, 'delete-disks snapshot.list'),
+  ...rowsWith(workload, 'delete-disks export-disks snapshot.list'),
   ...rowsWith(snapshot, 'snapshot.take snapshot.restore snapshot.delete'),
   ...rowsWith({ name: VAULT }, 'explain spec.history spec.rollback spec.delete spec.list'),
   ...rowsWith({ key: VAULT_KEY }, 'kv.range kv.put kv.delete kv.changes'),

@@ -51,3 +51,35 @@ export async function sendImage(
   }
   await sendZeros(offset)
 }
+
+/** A node drops an upload that nobody has asked about for ten minutes. */
+const REMIND_MS = 60_000
+
+/**
+ * Has `send` upload the disk images of a machine, and keeps each on the node while the later ones follow.
+ *
+ * @param call - Calls `image.upload`.
+ * @returns the arguments of `run-machine` that name them
+ */
+export async function sendDiskImages(
+  images: { readonly diskImage?: WorkloadImage | undefined; readonly diskImages?: Readonly<Record<string, WorkloadImage>> | undefined },
+  send: (image: WorkloadImage) => Promise<string>,
+  call: (piece: UploadPiece) => Promise<unknown>,
+): Promise<{ readonly digest: string | undefined; readonly digests: { disk: string; digest: string }[] | undefined }> {
+  const sent: UploadPiece[] = []
+  const sendOne = async (image: WorkloadImage): Promise<string> => {
+    const digest = await send(image)
+    sent.push({ digest, lengthBytes: image.lengthBytes, isDisk: true })
+    return digest
+  }
+  // Best effort: the start says if one is gone.
+  const reminder = setInterval(() => void Promise.allSettled(sent.map(call)), REMIND_MS)
+  try {
+    const digests = []
+    const digest = images.diskImage && (await sendOne(images.diskImage))
+    for (const [disk, image] of Object.entries(images.diskImages ?? {})) digests.push({ disk, digest: await sendOne(image) })
+    return { digest, digests: digests.length > 0 ? digests : undefined }
+  } finally {
+    clearInterval(reminder)
+  }
+}

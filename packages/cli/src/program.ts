@@ -17,6 +17,7 @@ import { addTokenCommand } from './gateway/token-command.js'
 import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addKubeCommand } from './kube/kube-command.js'
+import { addExportDisksCommand } from './machines/export-command.js'
 import { addGuestCommands } from './machines/guest-commands.js'
 import { addSnapshotCommand } from './machines/snapshot-command.js'
 import { addKernelCommand } from './machines/start-image.js'
@@ -77,6 +78,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Operate virtual machines:')
   addGuestCommands(program)
   addSnapshotCommand(program)
+  addExportDisksCommand(program)
   addDeleteDisksCommand(program)
   addKernelCommand(program)
   program.commandsGroup('Move workloads:')

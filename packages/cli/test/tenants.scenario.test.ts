@@ -156,6 +156,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'logs.read': ({ name }) => [{ workload: name }, { workload: `${name}~1` }, { workload: name, follow: true }],
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
+  'export-disks': ({ name }) => [{ workload: name }, { workload: name, from: 'one' }],
   'snapshot.take': ({ name }) => [{ workload: name }],
   'snapshot.list': ({ name }) => [{}, { workload: name }],
   'snapshot.restore': ({ name }) => [false, true].map((dryRun) => ({ workload: name, name: 'one', dryRun })),

@@ -51,6 +51,11 @@ export interface Machine extends Workload {
   growDisk(sizeBytes: number, options?: OptionsOf<'grow-disk', 'sizeBytes'>): Promise<ResultOf<'grow-disk'>>
   /** Deletes the disks and the snapshots of a machine that is off. */
   deleteDisks(options?: OptionsOf<'delete-disks'>): Promise<ResultOf<'delete-disks'>>
+  /**
+   * Writes its disks, or those of the snapshot `from`, as standalone qcow2 files into a folder of this host. They are of one moment, and
+   * the guest keeps running. It needs Node.js, replaces no file, and leaves none after an error.
+   */
+  exportDisks(folder: string, options?: ExportOptions): Promise<ExportedDisks>
   /** Reads the serial console. Ask again `from` the `next` position. */
   readConsole(options?: OptionsOf<'console.read'>): Promise<Omit<ResultOf<'console.read'>, 'data'> & { readonly data: Uint8Array }>
   typeOnConsole(data: Uint8Array | string, options?: OptionsOf<'console.type', 'data'>): Promise<null>
@@ -61,6 +66,16 @@ export interface Machine extends Workload {
     list(options?: OptionsOf<'snapshot.list'>): Promise<ResultOf<'snapshot.list'>>
     get(name: string): Snapshot
   }
+}
+
+/** The options of an export of disks. */
+export type ExportOptions = Omit<OptionsOf<'export-disks'>, 'onProgress'> & {
+  readonly onProgress?: ((progress: { readonly writtenBytes: number }) => unknown) | undefined
+}
+
+/** The files of an export, in the order of the disks. `sizeBytes` is the size of a disk, and `fileBytes` that of its file. */
+export type ExportedDisks = Omit<ResultOf<'export-disks'>, 'disks'> & {
+  readonly disks: readonly { readonly path: string; readonly sizeBytes: number; readonly fileBytes: number }[]
 }
 
 /** A snapshot of the disks of a machine. */
@@ -98,9 +113,11 @@ export interface Created {
 }
 
 /** What a new machine is made of. Without `diskImage`, its node must have a definition or disks of that name. */
-export type MachineOptions = OptionsOf<'run-machine', 'machine' | 'id' | 'digest'> & {
+export type MachineOptions = OptionsOf<'run-machine', 'machine' | 'id' | 'digest' | 'digests'> & {
   readonly name: string
   readonly diskImage?: ImageSource | undefined
+  /** What further disks begin as, by their names. One that `disks` gives no size has that of its image. */
+  readonly diskImages?: Readonly<Record<string, ImageSource>> | undefined
 }
 
 /** What a new program is made of: a `module`, or the name of a bundled `program`. */

@@ -1,4 +1,4 @@
-import { fromBase64, toBase64, withoutUndefined } from '@dwcp/base'
+import { fromBase64, receiveDisks, sendDiskImages, toBase64, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import type { ArgsOf, Call, Cancellable, OperationName, ResultOf } from './call.js'
 import { checkOptions, refusal, unproven } from './errors.js'
@@ -7,7 +7,7 @@ import { waitForStatus } from './follow-fleet.js'
 import type { Created, FleetNode, Machine, MachineOptions, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
 import { WITH_EVENTS } from './operations.js'
 import { pause } from './pause.js'
-import { upload } from './upload.js'
+import { imageOf, upload } from './upload.js'
 
 /** Calls an operation with what a handle gives and with its caller's options. The node refuses those that it does not know. */
 export async function order<Name extends OperationName>(
@@ -86,6 +86,8 @@ export function machineNamed(call: Call, workload: string): Machine {
     reboot: (options) => order(call, 'reboot', { workload }, options),
     growDisk: (sizeBytes, options) => order(call, 'grow-disk', { workload, sizeBytes }, options),
     deleteDisks: (options) => order(call, 'delete-disks', { workload }, options),
+    exportDisks: (folder, { onProgress, ...options } = {}) =>
+      receiveDisks(folder, (onEvent) => order(call, 'export-disks', { workload }, { ...options, onProgress: onEvent }), onProgress),
     async readConsole(options) {
       const output = await order(call, 'console.read', { workload }, options)
       return { ...output, data: fromBase64(output.data) }
@@ -103,9 +105,17 @@ export function machineNamed(call: Call, workload: string): Machine {
   }
 }
 
-export async function createMachine(call: Call, { name, diskImage, ...options }: MachineOptions): Promise<Machine & Created> {
-  const digest = diskImage === undefined ? undefined : await upload(call, diskImage, { isDisk: true, signal: options.signal })
-  const started = await order(call, 'run-machine', { machine: name, digest }, options)
+export async function createMachine(call: Call, { name, diskImage, diskImages, ...options }: MachineOptions): Promise<Machine & Created> {
+  const { signal } = options
+  const images = await sendDiskImages(
+    {
+      diskImage: diskImage === undefined ? undefined : imageOf(diskImage),
+      diskImages: Object.fromEntries(Object.entries(diskImages ?? {}).map(([disk, source]) => [disk, imageOf(source)])),
+    },
+    (image) => upload(call, image, { isDisk: true, signal }),
+    (piece) => call('image.upload', piece, { signal }),
+  )
+  const started = await order(call, 'run-machine', { machine: name, ...images }, options)
   return { ...machineNamed(call, started.id), ...created(started) }
 }
 

@@ -5,7 +5,7 @@ import type { Explanation, SpecStatus } from './operations/read-status.js'
 import type { AwaitedSpec } from './operations/wait-for-specs.js'
 import type { ApplyReport, SpecChange } from './operations/write-specs.js'
 import { checkSpecs, refusal } from './specs/check-specs.js'
-import { imageIn } from './specs/image-specs.js'
+import { imagesIn, withImages } from './specs/image-specs.js'
 import { digestOf, digestOfImage, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
 import type { Spec } from './specs/spec.js'
 import type { AuditRecord, AuditReport } from './store/audit-log.js'
@@ -106,12 +106,14 @@ export class ControlClient {
     const images = new Map<string, Upload>()
     const specs: Spec[] = []
     for (const spec of checked) {
-      const image = spec.kind === 'workload' ? imageIn(spec) : undefined
-      if (spec.kind === 'workload' && typeof image === 'object') {
-        const digest = await digestOfImage(image)
-        const isDisk = spec.diskImage !== undefined
-        images.set(digest, { image, isDisk })
-        specs.push({ ...spec, [isDisk ? 'diskImage' : 'image']: `sha256:${digest}` })
+      if (spec.kind === 'workload' && imagesIn(spec).length > 0) {
+        const name = async (image: string | WorkloadImage): Promise<string> => {
+          if (typeof image === 'string') return image
+          const digest = await digestOfImage(image)
+          images.set(digest, { image, isDisk: spec.diskImage !== undefined })
+          return `sha256:${digest}`
+        }
+        specs.push(await withImages(spec, name))
       } else specs.push(spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec)
     }
     const report = await this.#withImages(images, options, () =>

@@ -163,4 +163,30 @@ export interface ArchiveStore {
   take(id: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void>
   /** Makes a workload that is off. @returns sentences about what its user has to know */
   restore(id: WorkloadId, archives: ArchiveChain, options: ArchiveRestoreOptions): Promise<readonly string[]>
+  /** Makes a file of each disk of a whole archive, which other programs can use. It resolves when the archive is verified. */
+  exportDisks?(archive: StoredBytes, options: DiskExportOptions): Promise<DiskExport>
+}
+
+/** Bytes of an exported file. Later ones cover earlier ones, and what none covers holds zeros. */
+export interface ExportedBytes {
+  readonly name: string
+  readonly offsetBytes: number
+  readonly bytes: Uint8Array
+}
+
+/** Where an export goes. */
+export interface DiskExportOptions {
+  /** Gets each file first without any bytes. It may use the bytes until it resolves. */
+  readonly write: (bytes: ExportedBytes) => Promise<void>
+  readonly signal: AbortSignal
+}
+
+/** An export that has read its archive. */
+export interface DiskExport {
+  /** The name of each file, and the size of the disk in it. */
+  readonly disks: readonly { readonly name: string; readonly sizeBytes: number }[]
+  /** The drives that the archive lacks, in words. */
+  readonly leftOut: readonly string[]
+  /** What is still to be written. No file can be used without it. */
+  readonly rest: Iterable<ExportedBytes>
 }

@@ -19,6 +19,8 @@ export interface WorkloadImage {
   readonly lengthBytes: number
   /** A file on this host with the same bytes, which a reader may use in place of the stream. */
   readonly path?: string
+  /** The images whose bytes it joins, which a reader may use in place of the stream too. */
+  readonly parts?: readonly WorkloadImage[]
   /** A piece is valid only until the next one is asked for, so a reader copies what it keeps. */
   stream(): AsyncIterable<Uint8Array>
 }

@@ -20,6 +20,7 @@ export interface MachineFlags extends ImageFlags {
 interface FlaggedMachine extends MachineOptions {
   readonly machine: string
   readonly diskImage?: WorkloadImage
+  readonly diskImages?: Readonly<Record<string, WorkloadImage>>
 }
 
 /** The limit of a node for both of cloud-init's files together. */
@@ -35,7 +36,7 @@ export function addMachineFlags(command: Command): Command {
       '--disk-image <file>',
       'make a machine from this disk image; it takes --memory (default: 1GiB), --cpus, --cpu, --disk, --port and --allow as an image does',
     )
-    .repeated('--data-disk <name:size>', 'a further disk of such a machine, or with name:delete one to take out; can be repeated')
+    .repeated('--data-disk <name:size>', 'a further disk of such a machine; name=file or name:size=file begins from a disk image, and name:delete takes one out; can be repeated')
     .option('--bridge <name>', 'put it on the LAN of this bridge, which its nodes must have in --allow-bridge; none takes it off')
     .choice('--firmware <kind>', 'how it boots (default: bios)', ['bios', 'uefi'])
     .option('--cloud-init <file>', 'its user data for cloud-init, such as a #cloud-config')
@@ -44,7 +45,8 @@ export function addMachineFlags(command: Command): Command {
 
 /** Undefined if the flags name no machine. @throws `ERR_CLI_USAGE` */
 export async function readMachineFlags(flags: MachineFlags): Promise<FlaggedMachine | undefined> {
-  const { cpu, cpus, dataDisk: disks, disk, diskImage: path, firmware, memory } = flags
+  const { cpu, cpus, dataDisk, disk, diskImage: path, firmware, memory } = flags
+  const disks = dataDisk?.map((text) => text.replace(/=.*/s, ''))
   const machine =
     flags.machine ?? (path === undefined ? undefined : basename(path).replace(/(\.\w+)?(\.(gz|xz|zst|bz2|lz4|lzo|lzma|lz))?$/, ''))
   const hasSeed = (flags.cloudInit ?? flags.networkConfig) !== undefined
@@ -57,10 +59,17 @@ export async function readMachineFlags(flags: MachineFlags): Promise<FlaggedMach
   const cloudInit = hasSeed
     ? withoutUndefined({ userData: await readText(flags.cloudInit), networkConfig: await readText(flags.networkConfig) })
     : undefined
-  const diskImage = path === undefined ? undefined : await (await import('@dwcp/core/machines')).openDiskImage(path)
+  const open = async (file: string): Promise<WorkloadImage> => (await import('@dwcp/core/machines')).openDiskImage(file)
+  const diskImage = path === undefined ? undefined : await open(path)
+  const further = new Map<string, WorkloadImage>()
+  for (const text of dataDisk ?? []) {
+    const [, name = '', file] = /^([^:=]*)[^=]*=(.*)$/s.exec(text) ?? []
+    if (file !== undefined) further.set(name, await open(file))
+  }
+  const diskImages = further.size > 0 ? Object.fromEntries(further) : undefined
   const bridge = flags.bridge === 'none' ? '' : flags.bridge
   const lists = { ports: listOf(flags.port), allow: listOf(flags.allow), disks }
-  return { machine, ...withoutUndefined({ diskImage, memory, cpus, cpu, disk, bridge, firmware, cloudInit, ...lists }) }
+  return { machine, ...withoutUndefined({ diskImage, diskImages, memory, cpus, cpu, disk, bridge, firmware, cloudInit, ...lists }) }
 }
 
 async function readText(path: string | undefined): Promise<string | undefined> {

@@ -30,3 +30,11 @@ export function explainOldNode(command: string, { directory }: Pick<ReachedNode,
     throw cliError('ERR_CLI_CONTROL', `the node of ${directory} runs a version that is too old for "${command}": upgrade it`, error)
   }
 }
+
+/** If there is only one node, it is asked nothing else, since a tenant may not look at the fleet. */
+export async function reachAnyNode(directories: readonly string[]): Promise<ReachedNode> {
+  const nodes = await reachNodes(directories)
+  if (nodes[0] !== undefined && nodes.length === 1) return nodes[0]
+  closeAll(nodes)
+  return reachFleet(directories)
+}

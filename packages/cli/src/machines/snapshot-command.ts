@@ -4,17 +4,16 @@ import { type ConfirmFlags, confirm, confirmLoss } from '../confirm.js'
 import { answerWith, printWarning } from '../control/call.js'
 import { printDryRun } from '../control/dry-run.js'
 import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../control/node-flags.js'
-import { reachFleet } from '../control/reach-fleet.js'
 import { cliError } from '../errors.js'
 import { harmless } from '../harmless.js'
 import { listenForInterruption } from '../interruption.js'
 import type { Output } from '../output.js'
 import { failCheck } from '../problems.js'
 import { createProgressDisplay } from '../progress-display.js'
-import { closeAll, type ReachedNode, reachNodes } from '../state-directory.js'
+import type { ReachedNode } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatBytes } from '../units.js'
-import { explainOldNode } from './reach-machine.js'
+import { explainOldNode, reachAnyNode } from './reach-machine.js'
 
 interface ChoiceFlags extends DirectoryFlags, ConfirmFlags {
   readonly on?: string
@@ -188,14 +187,6 @@ async function clone(workload: string, as: string, flags: CloneFlags, { output }
   })
   report(output, `${as} is a clone of ${workload}, and ${done.isRunning ? 'runs' : 'is off'} on ${done.node}`, done)
   if (!done.isRunning) failCheck(`${as} has not started`)
-}
-
-/** If there is only one node, it is asked nothing else, since a tenant may not look at the fleet. */
-async function reachAnyNode(directories: readonly string[]): Promise<ReachedNode> {
-  const nodes = await reachNodes(directories)
-  if (nodes[0] !== undefined && nodes.length === 1) return nodes[0]
-  closeAll(nodes)
-  return reachFleet(directories)
 }
 
 const call = (taker: ReachedNode, operation: string, args: Record<string, unknown>): Promise<unknown> =>

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { Readable } from 'node:stream'
-import { failoverWarning, writeWholeFile } from '@dwcp/base'
+import { failoverWarning, sendDiskImages, writeWholeFile } from '@dwcp/base'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import { DwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
@@ -79,7 +79,7 @@ export function addStartCommands(program: Command): void {
     .action(async (words: readonly string[], flags: StartFlags, { output }: Command) => {
       const { dir, id, shards, on, demand, nodeLabels, domain } = flags
       const durable = readDurable(flags)
-      const { machine, diskImage, ...changes } = (await readMachineFlags(flags)) ?? {}
+      const { machine, diskImage, diskImages, ...changes } = (await readMachineFlags(flags)) ?? {}
       const image = machine === undefined ? await readImageFlags(flags, words) : undefined
       const source = image === undefined ? words[0] : undefined
       if ([source, machine, image].filter((what) => what !== undefined).length !== 1)
@@ -105,10 +105,14 @@ export function addStartCommands(program: Command): void {
         const question = `Start ${name} ${useDisks === 'blank' ? 'with empty disks' : 'from these disks, and lose any later writes'}?`
         await confirmLoss(flags, { question, declined: 'nothing was started' })
       }
-      const digest = diskImage && (await uploadImage(caller, diskImage, true).catch(explainOldNode('--disk-image', taker)))
+      const uploads = await sendDiskImages(
+        { diskImage, diskImages },
+        (one) => uploadImage(caller, one, true),
+        (piece) => caller.call('image.upload', { ...piece }),
+      ).catch(explainOldNode('--disk-image', taker))
       const given =
         source === undefined
-          ? { machine, id, useDisks, digest, ...changes }
+          ? { machine, id, useDisks, ...uploads, ...changes }
           : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
       const args = {
         ...given,

@@ -1,5 +1,5 @@
 // Machines that one command makes from a disk image, on nodes whose folders of definitions stay empty. The guest is a boot sector.
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspectHost, machineDirectory } from '@dwcp/core/machines'
@@ -164,4 +164,29 @@ test.runIf(hasQemu && IS_WHOLE)('an image above 4 GiB arrives whole', LONG, asyn
   closeSync(descriptor)
   await on('a', 'start', '--disk-image', image, '--memory', '32MiB')
   expect(String(execFileSync('qemu-img', ['compare', '-U', image, join(folderOf('a', 'os'), 'disk-root.qcow2')]))).toContain('identical')
+})
+
+test.runIf(hasQemu)('exported disks boot under plain QEMU, and begin the machine of a spec', LONG, async () => {
+  const { file, home, image, on, read } = await setUp('a')
+  const disks = ['--disk', '4MiB', '--data-disk', `data=${file('data.raw', 'rows'.repeat(128))}`, '--data-disk', 'logs:2MiB']
+  await on('a', 'start', '--machine', 'db', '--disk-image', image, '--memory', '32MiB', ...disks)
+  const out = join(home, 'out')
+  expect(await on('a', 'export-disks', 'db', out)).toMatch(/disk-root.qcow2 +4.*disk-data.qcow2 +1.*disk-logs.qcow2 +2.*cloud-init.qcow2/s)
+  await expect(on('a', 'export-disks', 'db', out)).rejects.toThrow('replaces no file')
+  expect(readdirSync(out)).toHaveLength(4)
+
+  const words = ['-nodefaults', '-display', 'none', '-serial', 'stdio', '-drive', `file=${out}/disk-root.qcow2,if=virtio,snapshot=on`]
+  const qemu = spawn('qemu-system-x86_64', words)
+  onTestFinished(() => void qemu.kill())
+  let printed = ''
+  qemu.stdout.on('data', (text) => (printed += text))
+  await expect.poll(() => printed, WAIT).toContain('up')
+
+  const copy = { kind: 'workload', name: 'copy', diskImage: 'out/disk-root.qcow2', memory: '32MiB', disk: '4MiB' }
+  const apply = (diskImages: object) => on('a', 'apply', file('copy.json', JSON.stringify({ ...copy, diskImages })), '--wait')
+  await apply({ data: 'out/disk-data.qcow2' })
+  expect(read('a', 'disk-data', 'copy').replaceAll('\0', '')).toBe('rows'.repeat(128))
+  await expect(apply({ data: 'data.raw' })).rejects.toThrow('diskImages')
+  await on('a', 'stop', 'copy', '--timeout', '0s')
+  await on('a', 'start', 'copy')
 })

@@ -111,7 +111,7 @@ export function checkManifest(manifest: unknown): Incoming {
   if (workload === undefined) throw handOverRefusal('the spec has no such shard')
   if ((spec.shards ?? 1) > 1 && identity === undefined) throw handOverRefusal('a shard must come with the identity of its program')
   // A spec with a program has no image.
-  const { image: _image, diskImage: _diskImage, ...keys } = spec
+  const { image: _image, diskImage: _diskImage, diskImages: _diskImages, ...keys } = spec
   return {
     workload,
     spec: { ...keys, program: spec.program },

@@ -1,23 +1,23 @@
 // A machine with `diskImage` is made once. Its node takes the other keys of its spec at each start, so the loop never stops it for a change.
-import { messageOf } from '@dwcp/base'
+import { type ImageReader, messageOf, withDiskImages } from '@dwcp/base'
 import type { RunOptions } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import { inlineOptionsOf } from '../specs/image-specs.js'
 import { fileOf, obtainImage } from '../store/image-copies.js'
 import type { Parts } from './parts.js'
 
-/** Starts a machine, with its disk image only if no node has its disks. */
+/** Starts a machine, with its disk images only if no node has its disks. */
 export async function startInline(
   parts: Parts,
-  image: string,
+  images: Parameters<typeof withDiskImages>[0],
   options: RunOptions & { readonly id: string; readonly signal: AbortSignal },
 ): Promise<void> {
   const { node } = parts
   const { id: machine, signal } = options
   if (node.backups.machines.list().some(({ id, sizeBytes }) => id === machine && sizeBytes !== 0))
     return void (await node.run({ machine }, options))
-  await obtainImage(parts, image, signal)
-  await node.images.read(fileOf(image), (diskImage) => node.run({ machine, diskImage }, options))
+  const read: ImageReader = (image, use) => obtainImage(parts, image, signal).then(() => node.images.read(fileOf(image), use))
+  await withDiskImages(images, read, (lent) => node.run({ machine, ...lent }, options))
 }
 
 /**

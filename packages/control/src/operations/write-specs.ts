@@ -384,6 +384,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)
     if (spec.image !== undefined) requireFeature(parts, 'declared-images', `${spec.name}: "image"`)
     if (spec.diskImage !== undefined) requireFeature(parts, 'inline-machines', `${spec.name}: "diskImage"`)
+    if (spec.diskImages !== undefined) requireFeature(parts, 'disk-images', `${spec.name}: "diskImages"`)
     if (spec.allow !== undefined) requireFeature(parts, 'image-calls', `${spec.name}: "allow"`)
     if (deletedVolumesOf(spec).length > 0) requireFeature(parts, 'image-calls', `${spec.name}: deleting a volume`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
@@ -407,6 +408,7 @@ function changedAndFollowed(former: WorkloadSpec<string>, next: WorkloadSpec<str
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
   if ((former.image === undefined) !== (next.image === undefined)) return 'image'
+  if (Object.entries(next.diskImages ?? {}).some(([disk, image]) => former.diskImages?.[disk] !== image)) return 'diskImages'
   const [one, other] = [former, next].map((spec) => ({
     durable: spec.program !== undefined,
     shards: 1,

@@ -201,6 +201,12 @@ export const KINDS: Readonly<Record<SpecKind, v.GenericSchema<unknown, Spec>>> =
     machine: v.optional(Name),
     image: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file or the folder of an image'))),
     diskImage: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file of a disk image'))),
+    diskImages: v.optional(
+      v.custom<Record<string, WorkloadImage | string>>(
+        (given) => isRecord(given) && !Array.isArray(given) && Object.values(given).every(isImage),
+        must('the files of disk images by the names of their disks, such as { data: ./data.qcow2 }'),
+      ),
+    ),
     disks: listOf(Option, '"data:100GiB"'),
     firmware: v.optional(oneOf('bios', 'uefi')),
     bridge: v.optional(Bridge),

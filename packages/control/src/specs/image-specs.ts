@@ -1,4 +1,5 @@
 // The image of a spec, its command, its settings and the options of its machine are released together, under one name: its version.
+import type { WorkloadImage } from '@dwcp/interface'
 import { digestOf } from './modules.js'
 import { digestOfSettings } from './settings.js'
 import type { WorkloadSpec } from './spec.js'
@@ -17,9 +18,25 @@ export const UNKNOWN_VERSION: string = `${PREFIX}unknown`
 /** Whether a spec declares a virtual machine, by a definition or by an image. */
 export const isMachine = ({ diskImage, image, machine }: Keys): boolean => (machine ?? image ?? diskImage) !== undefined
 
-/** The file that the members keep for a spec: its container image or its disk image. */
-export const imageIn = <Image>(spec: { readonly image?: Image; readonly diskImage?: Image }): Image | undefined =>
-  spec.image ?? spec.diskImage
+/** The files that the members keep for a spec: its container image, or its disk images. */
+export const imagesIn = <Image>(spec: {
+  readonly image?: Image | undefined
+  readonly diskImage?: Image | undefined
+  readonly diskImages?: Readonly<Record<string, Image>> | undefined
+}): readonly Image[] => [spec.image ?? spec.diskImage, ...Object.values(spec.diskImages ?? {})].filter((one) => one !== undefined)
+
+/** Gives a spec what `change` makes of each of its images, one after the other. */
+export async function withImages(
+  spec: WorkloadSpec,
+  change: (image: string | WorkloadImage, ...path: string[]) => Promise<string | WorkloadImage>,
+): Promise<WorkloadSpec> {
+  const key = spec.diskImage === undefined ? 'image' : 'diskImage'
+  const first = spec[key]
+  const changed = first === undefined ? spec : { ...spec, [key]: await change(first, key) }
+  const further = new Map<string, string | WorkloadImage>()
+  for (const [disk, image] of Object.entries(spec.diskImages ?? {})) further.set(disk, await change(image, 'diskImages', disk))
+  return further.size === 0 ? changed : { ...changed, diskImages: Object.fromEntries(further) }
+}
 
 /** What the driver of machines gets for a spec with `diskImage`. A part of cloud-init's data that is `true` is a secret of the machine. */
 export function inlineOptionsOf(spec: WorkloadSpec): Readonly<Record<string, unknown>> | undefined {
@@ -28,7 +45,9 @@ export function inlineOptionsOf(spec: WorkloadSpec): Readonly<Record<string, unk
   const given = INLINE_KEYS.flatMap((key) => (spec[key] === undefined ? [] : [[key, spec[key]]]))
   const parts = Object.entries(cloudInit ?? {}).flatMap(([part, text]) => (text === undefined ? [] : [[part, true]]))
   const seed = cloudInit && { cloudInit: Object.fromEntries(parts) }
-  return { ...Object.fromEntries(given), ...seed, digest: diskImage.replace(/^sha256:/, ''), isComplete: true }
+  const digestIn = (image: unknown): string => String(image).replace(/^sha256:/, '')
+  const images = Object.entries(spec.diskImages ?? {}).map(([disk, image]) => ({ disk, digest: digestIn(image) }))
+  return { ...Object.fromEntries(given), ...seed, digest: digestIn(diskImage), ...(images.length > 0 && { images }), isComplete: true }
 }
 
 export const isImageVersion = (program: string): boolean => program.startsWith(PREFIX)
@@ -57,7 +76,7 @@ export function programIn(spec: Keys): string | undefined {
 export function strayImageKeys(spec: WorkloadSpec): readonly (readonly [key: string, needs: string])[] {
   const owners: Readonly<Record<'diskImage' | 'image', readonly (keyof WorkloadSpec)[]>> = {
     image: [...MACHINE_KEYS, 'command'],
-    diskImage: INLINE_KEYS,
+    diskImage: [...INLINE_KEYS, 'diskImages'],
   }
   return [...new Set([...owners.image, ...owners.diskImage])].flatMap((key) => {
     const needs = (['image', 'diskImage'] as const).filter((owner) => owners[owner].includes(key))

@@ -6,6 +6,7 @@ import type { CST } from 'yaml'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
 import { isSealed, SEED_PARTS } from './cloud-init.js'
 import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
+import { withImages } from './image-specs.js'
 import type { Spec, WorkloadSpec } from './spec.js'
 
 const LIMIT = { maxBytes: 2 ** 20 }
@@ -78,7 +79,7 @@ export async function readSpecs(
   return specs
 }
 
-/** Opens the disk image of a spec, and reads cloud-init's files. A text of several lines is the data itself. */
+/** Opens the disk images of a spec, and reads cloud-init's files. A text of several lines is the data itself. */
 async function openMachine(spec: WorkloadSpec, folder: string, placeOf: (...path: string[]) => string): Promise<WorkloadSpec> {
   const refuseAt =
     (...path: string[]) =>
@@ -90,10 +91,11 @@ async function openMachine(spec: WorkloadSpec, folder: string, placeOf: (...path
     if (path === undefined || isSealed(path) || path.includes('\n')) continue
     cloudInit[part] = await readFileLimited(resolve(folder, path), LIMIT).then(decodeText, refuseAt('cloudInit', part))
   }
-  let { diskImage } = spec
-  if (typeof diskImage === 'string' && !isDigest(diskImage))
-    diskImage = await (await import('@dwcp/core/machines')).openDiskImage(resolve(folder, diskImage)).catch(refuseAt('diskImage'))
-  return { ...spec, diskImage, ...(spec.cloudInit && { cloudInit }) }
+  return withImages({ ...spec, ...(spec.cloudInit && { cloudInit }) }, async (image, ...path) =>
+    typeof image === 'string' && !isDigest(image)
+      ? (await import('@dwcp/core/machines')).openDiskImage(resolve(folder, image)).catch(refuseAt(...path))
+      : image,
+  )
 }
 
 async function load(path: string): Promise<Uint8Array> {

@@ -18,6 +18,8 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly image?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
   /** The disk image from which a virtual machine is made, given as `image` is; `openDiskImage` opens one. It cannot be changed. */
   readonly diskImage?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
+  /** What its further disks begin as, by their names, each given as `diskImage` is. One can be taken out, but not added or changed. */
+  readonly diskImages?: Readonly<Record<string, string | (Program extends Uint8Array ? WorkloadImage : never)>> | undefined
   /** The further disks of such a machine, each as `NAME:SIZE`. */
   readonly disks?: readonly string[] | undefined
   /** @defaultValue 'bios' */

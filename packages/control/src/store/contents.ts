@@ -4,6 +4,7 @@ import * as v from 'valibot'
 import { type Declared, declaredBy } from '../plan/declared.js'
 import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
+import { imagesIn } from '../specs/image-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
@@ -205,4 +206,4 @@ export class Contents {
 }
 
 const isStorable = (spec: Spec): spec is Spec<string> =>
-  spec.kind !== 'workload' || (typeof spec.program !== 'object' && typeof (spec.image ?? spec.diskImage) !== 'object')
+  spec.kind !== 'workload' || (typeof spec.program !== 'object' && imagesIn(spec).every((image) => typeof image !== 'object'))

@@ -5,7 +5,7 @@ import { DwcpError, SPOT_LABEL } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'
-import { imageIn, inlineOptionsOf, machineOptionsOf } from '../specs/image-specs.js'
+import { imagesIn, inlineOptionsOf, machineOptionsOf } from '../specs/image-specs.js'
 import { digestOf, isDigest } from '../specs/modules.js'
 import type { Spec } from '../specs/spec.js'
 import { deleteLive, putLive } from './store.js'
@@ -53,12 +53,12 @@ export async function obtainImage(parts: Parts, image: string, signal: AbortSign
 /** Checks the options of the specs with images. @throws `ERR_CONTROL_SPEC` */
 export async function checkImages({ node }: Parts, specs: readonly Spec[]): Promise<void> {
   for (const spec of specs) {
-    if (spec.kind !== 'workload' || imageIn(spec) === undefined) continue
-    const image = imageIn(spec)
+    if (spec.kind !== 'workload' || imagesIn(spec).length === 0) continue
     const inline = inlineOptionsOf(spec)
-    if (typeof image !== 'string' || !isDigest(image))
+    const wrong = imagesIn(spec).findIndex((image) => typeof image !== 'string' || !isDigest(image))
+    if (wrong >= 0)
       throw refusal([
-        `${spec.name}: "${spec.image === undefined ? 'diskImage' : 'image'}" must be sha256: and the digest of an uploaded one; a node reads no file and pulls nothing`,
+        `${spec.name}: "${wrong > 0 ? 'diskImages' : spec.image === undefined ? 'diskImage' : 'image'}" must be sha256: and the digest of an uploaded one; a node reads no file and pulls nothing`,
       ])
     await node.images
       .check(inline === undefined ? machineOptionsOf(spec) : { inline })
@@ -68,9 +68,8 @@ export async function checkImages({ node }: Parts, specs: readonly Spec[]): Prom
 
 /** Keeps the uploads that specs name. @throws `ERR_CORE_NO_IMAGE` with the digest of an image that no member can give */
 export async function takeImages(parts: Parts, specs: readonly Spec<string>[], signal: AbortSignal): Promise<void> {
-  for (const spec of specs) {
-    const image = spec.kind === 'workload' ? imageIn(spec) : undefined
-    if (image === undefined) continue
+  const named = specs.flatMap((spec) => (spec.kind === 'workload' ? imagesIn(spec).map((image) => ({ image, spec })) : []))
+  for (const { image, spec } of named) {
     if (!(await parts.node.images.keep(fileOf(image)))) {
       if (answeringHoldersOf(parts, image).some((holder) => holder !== parts.node.id)) continue
       if (!(await fetchUpload(parts, image, signal)))
@@ -133,8 +132,8 @@ function neededImages({ contents }: Parts): ReadonlySet<string> {
   for (const name of contents.imageSpecs()) {
     const newest = new Set<string>()
     for (const { isNeeded, spec } of contents.revisions({ kind: 'workload', name }).toReversed()) {
-      const image = imageIn(spec)
-      if (typeof image === 'string' && isDigest(image) && (newest.add(image).size <= IMAGES_MAX || isNeeded)) needed.add(image)
+      const images = imagesIn(spec).filter((image) => typeof image === 'string' && isDigest(image))
+      if (images.length > 0 && (newest.add(String(images)).size <= IMAGES_MAX || isNeeded)) for (const image of images) needed.add(String(image))
     }
   }
   return needed

@@ -16,8 +16,8 @@ import { splitHead, withHead } from '../stream-head.js'
 import type { FleetCalls } from './fleet-calls.js'
 import type { ArchiveRequest } from './fleet-messages.js'
 
-/** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
-type CheckpointSink = (bytes: StoredBytes) => Promise<void>
+/** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. `interrupted` tells a sink on this node to give way. */
+type CheckpointSink = (bytes: StoredBytes, interrupted?: AbortSignal) => Promise<void>
 
 interface FetchOptions {
   readonly signal?: AbortSignal | undefined

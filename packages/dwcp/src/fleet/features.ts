@@ -117,6 +117,8 @@ const FEATURES = [
   'set-ups-of-sleepers',
   // It reads the logs and the states of programs whose time of day has been set.
   'clock-steps',
+  // It makes each disk of a machine from an image, knows such disks in the name of a definition, and reads specs with `diskImages`.
+  'disk-images',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -28,6 +28,17 @@ export function withDigest(image: WorkloadImage, digest: string): WorkloadImage 
 
 export const imageOf = (bytes: Uint8Array): WorkloadImage => new ImageInMemory(bytes)
 
+/** One image with the bytes of several, since a start carries only one. */
+export function joinImages(parts: readonly WorkloadImage[]): WorkloadImage {
+  return {
+    parts,
+    lengthBytes: parts.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0),
+    async *stream() {
+      for (const part of parts) yield* piecesOf(part)
+    },
+  }
+}
+
 /** Reads an image whole. The caller has checked its `lengthBytes`. */
 export async function bytesOf(image: WorkloadImage): Promise<Uint8Array> {
   if (image instanceof ImageInMemory) return image.bytes

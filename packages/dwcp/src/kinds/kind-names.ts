@@ -37,9 +37,15 @@ function hasCallsOrDeletions({ allow, isImage, machine, volumes }: Readonly<Reco
   return (Array.isArray(allow) && allow.length > 0) || (Array.isArray(volumes) && volumes.some((text) => /^[^:]*:delete$/.test(text)))
 }
 
+/** What came after 3.4.0. That version would take the joined images of a start for one, and cannot boot a machine with such a name. */
+const hasFurtherImages = ({ inline, machine }: Readonly<Record<string, unknown>>): boolean =>
+  (typeof inline === 'object' && inline !== null && 'images' in inline) || (typeof machine === 'string' && /^machine:.*,from-/.test(machine))
+
 /** What a node has to announce that gets the image which these fields of a spec start. */
-export const featureOfOptions = (fields: Readonly<Record<string, unknown>> = {}): 'image-calls' | 'image-options' | undefined =>
-  hasCallsOrDeletions(fields) ? 'image-calls' : hasLaterOptions(fields) ? 'image-options' : undefined
+export function featureOfOptions(fields: Readonly<Record<string, unknown>> = {}): 'disk-images' | 'image-calls' | 'image-options' | undefined {
+  if (hasFurtherImages(fields)) return 'disk-images'
+  return hasCallsOrDeletions(fields) ? 'image-calls' : hasLaterOptions(fields) ? 'image-options' : undefined
+}
 
 /** Messages name no kind for a program, so that they are the same as those of nodes that know no other. */
 export const kindOnWire = (kind: string): string | undefined => (kind === PROGRAM_KIND ? undefined : kind)

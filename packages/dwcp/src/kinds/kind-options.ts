@@ -11,7 +11,7 @@ const OF_WASM = [
   'firstPartOf firstRequestOf hasOlderPeers logger onLog workerFile',
 ] as const
 export const OF_START = 'seed durable shards env on demand nodeLabels domain signal'
-const OF_MACHINE = 'machine id useDisks expectedUid diskImage memory cpus cpu disk disks ports allow bridge firmware cloudInit'
+const OF_MACHINE = 'machine id useDisks expectedUid diskImage diskImages memory cpus cpu disk disks ports allow bridge firmware cloudInit'
 const OF_IMAGE = 'image id useDisks health label replacesEnv ports allow command memory cpus cpu disk volumes replacesImage restart'
 
 export function refuseUnknownOfKinds({ wasm }: KindOptions): void {

@@ -22,6 +22,8 @@ export interface RunSpec {
 export interface MachineOptions {
   /** What its first disk begins as. `openDiskImage` of `@dwcp/core/machines` makes it from a path. Only a new machine needs it. */
   readonly diskImage?: Uint8Array | WorkloadImage
+  /** What further disks begin as, by their names. One that `disks` gives no size has that of its image. It must be off to get a new one. */
+  readonly diskImages?: Readonly<Record<string, Uint8Array | WorkloadImage>>
   /** @defaultValue '1GiB' */
   readonly memory?: string
   /** @defaultValue 1 */

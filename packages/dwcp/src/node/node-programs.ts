@@ -40,7 +40,8 @@ import type { DwcpNode, NodeOptions } from './node-options.js'
 import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-const MAX_UPLOADS = 8
+/** One for each disk of a machine. */
+const MAX_UPLOADS = 16
 /** Modules are small, and an application may start many at once. */
 const MAX_MODULES = 256
 

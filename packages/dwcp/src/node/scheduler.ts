@@ -149,8 +149,8 @@ export class Scheduler {
   requireImages(workload: WorkloadId, node: NodeId, fields: Launch['fields'] = {}): void {
     const { view } = this.#parts
     if (isInline(fields) && view.isAlive(node) && !view.supports(node, 'inline-machines')) throw noRoom(workload, { [node]: LACKS_INLINE })
-    if (!isOfImage(fields) || !view.isAlive(node)) return
-    if (!view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
+    if (!view.isAlive(node)) return
+    if (isOfImage(fields) && !view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
     if (this.#lacksOptions(node, fields)) throw noRoom(workload, { [node]: LACKS_OPTIONS })
   }
 

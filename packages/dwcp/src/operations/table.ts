@@ -3,6 +3,7 @@ import { IMAGE_OPERATIONS } from '../kinds/machines/operations/image-operations.
 import { IMAGE_PEER_OPERATIONS, IMAGE_UPGRADE_OPERATIONS } from '../kinds/machines/operations/image-upgrades.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS } from '../kinds/machines/operations/off-operations.js'
 import { ORDER_OPERATIONS } from '../kinds/machines/operations/order-operations.js'
+import { EXPORT_OPERATIONS } from '../kinds/machines/operations/export-disks.js'
 import { SNAPSHOT_JOBS, SNAPSHOT_OPERATIONS } from '../kinds/machines/operations/snapshot-operations.js'
 import { SNAPSHOT_PEER_OPERATIONS } from '../kinds/machines/operations/snapshot-steps.js'
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from '../kinds/programs/operations/env-operations.js'
@@ -48,6 +49,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
     ...SNAPSHOT_OPERATIONS,
+    ...EXPORT_OPERATIONS,
     ...LOSS_OPERATIONS,
     ...COPY_OPERATIONS,
     ...FLEET_OPERATIONS,

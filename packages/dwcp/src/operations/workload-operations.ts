@@ -1,4 +1,4 @@
-import { unlessLate, withoutUndefined } from '@dwcp/base'
+import { type ImageReader, unlessLate, withDiskImages, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { startMachine } from '../kinds/machines/operations/off-operations.js'
@@ -20,6 +20,7 @@ const CLASSIFY_TIMEOUT_MS = 1_000
 
 /** The status must come also while a disk hangs. It then has the disks of machines as they were last read. */
 const READ_DISKS_MS = 2_000
+const MAX_FURTHER_DISKS = 15
 const Durable = v.object({
   replicas: v.optional(Count),
   takeOverMs: v.optional(Amount),
@@ -114,34 +115,37 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   'run-machine': operation({
     summary:
-      'Starts a virtual machine from the disk image that was uploaded under `digest`, from a definition that its node has, or where its newest disks are. `useDisks` gives those up. One that is on keeps the options for its next start.',
+      'Starts a virtual machine from the disk image that was uploaded under `digest`, from a definition that its node has, or where its newest disks are. `digests` names the uploads that further disks begin as. `useDisks` gives those up. One that is on keeps the options for its next start.',
     ...DEPLOY,
     tenants: 'confined',
-    audited: ['machine', 'id', 'on', 'domain', 'digest', ...Object.keys(MachineOptions.entries).filter((name) => name !== 'cloudInit')],
-    newArguments: ['durable', 'useDisks', 'digest', ...Object.keys(MachineOptions.entries)],
+    audited: ['machine', 'id', 'on', 'domain', 'digest', 'digests', ...Object.keys(MachineOptions.entries).filter((name) => name !== 'cloudInit')],
+    newArguments: ['durable', 'useDisks', 'digest', 'digests', ...Object.keys(MachineOptions.entries)],
     args: v.object({
       machine: Text,
       ...Placement.entries,
       useDisks: v.optional(v.picklist(['blank', 'force'])),
       durable: v.optional(v.union([v.boolean(), Durable])),
       digest: v.optional(Digest),
+      digests: v.optional(v.pipe(v.array(v.object({ disk: Text, digest: Digest })), v.maxLength(MAX_FURTHER_DISKS))),
       ...MachineOptions.entries,
     }),
     result: StartedStatus,
     async handle(
-      { machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, bridge, firmware, cloudInit, ...options },
+      { machine, durable, digest, digests = [], memory, cpus, cpu, disk, disks, ports, allow, bridge, firmware, cloudInit, ...options },
       context,
     ) {
       const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, bridge, firmware, cloudInit })
       // They choose the ports of the host and the size of the machine.
-      if (context.role !== undefined && context.tenant !== undefined && (digest !== undefined || Object.keys(changes).length > 0))
+      if (context.role !== undefined && context.tenant !== undefined && (digest !== undefined || digests.length > 0 || Object.keys(changes).length > 0))
         throw new DwcpError('ERR_CORE_DENIED', 'a tenant can only start its declared machines, as they are declared')
       const start = {
         machine,
         ...withoutUndefined({ ...options, durable: typeof durable === 'object' ? withoutUndefined(durable) : durable }),
       }
-      if (digest === undefined) return startMachine(start, context, changes)
-      return (await gatherUpload({ digest }, context)).read(digest, (diskImage) => startMachine(start, context, { ...changes, diskImage }))
+      if (new Set(digests.map((one) => one.disk)).size < digests.length) throw new RangeError('a disk can begin from only one image')
+      const read: ImageReader = async (one, use) => (await gatherUpload({ digest: one }, context)).read(one, use)
+      const named = { diskImage: digest, diskImages: Object.fromEntries(digests.map((one) => [one.disk, one.digest])) }
+      return withDiskImages(named, read, (images) => startMachine(start, context, { ...changes, ...images }))
     },
   }),
 

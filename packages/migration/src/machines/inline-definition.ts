@@ -1,6 +1,7 @@
 // A machine that was made from a disk image has no file. As with a container image, the name of its definition says all that a file would:
 // "machine:memory=1GiB,cpus=1,disk=root:20GiB,port=2222:22". So it travels with the machine, and holds no path and no argument of QEMU.
 import { join } from 'node:path'
+import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import {
   BRIDGE_OR_PORTS,
@@ -24,8 +25,8 @@ export interface InlineOptions {
   readonly memory: string
   readonly cpus: number
   readonly cpu?: string | undefined
-  /** The first one is {@link ROOT}. */
-  readonly disks: readonly { readonly name: string; readonly size: string }[]
+  /** The first one is {@link ROOT}. Any other has its own `from` if it began as an image. */
+  readonly disks: readonly { readonly name: string; readonly size: string; readonly from?: string | undefined }[]
   readonly ports: readonly string[]
   readonly allow: readonly string[]
   /** With it, `ports` and `allow` are empty. */
@@ -58,12 +59,13 @@ const size = (least: string, most: string, what = 'be a size'): v.GenericSchema<
 const CPUS = 'must be a whole number from 1 to 255'
 const CPU = 'must be a level such as x86-64-v3 or a model of QEMU, and may be followed by features, as in "host,-avx512f"'
 const NAMED = 'must each be NAME:SIZE, as in data:100GiB, with a name of up to 20 small letters, digits and hyphens'
+const From = v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/)))
 const Options = v.object({
   memory: size('16MiB', '4TiB'),
   cpus: v.pipe(v.number(CPUS), v.integer(CPUS), v.minValue(1, CPUS), v.maxValue(255, CPUS)),
   cpu: v.optional(v.pipe(v.string(CPU), v.regex(PROCESSOR_FORM, CPU))),
   disks: v.pipe(
-    v.array(v.object({ name: v.pipe(v.string(), v.regex(DISK_NAME, NAMED)), size: size('1MiB', '15TiB', 'each have a size') })),
+    v.array(v.object({ name: v.pipe(v.string(), v.regex(DISK_NAME, NAMED)), size: size('1MiB', '15TiB', 'each have a size'), from: From })),
     v.maxLength(MAX_DISKS, `may be ${MAX_DISKS} at most`),
     v.check((disks) => disks[0]?.name === ROOT, `must begin with ${ROOT}, which cannot be removed`),
     v.check((disks) => new Set(disks.map(({ name }) => name)).size === disks.length, 'have a name twice'),
@@ -84,7 +86,7 @@ const Options = v.object({
   bridge: v.optional(Bridge),
   firmware: v.picklist(['bios', 'uefi'], 'must be bios or uefi'),
   seeds: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
-  from: v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/))),
+  from: From,
 })
 
 export const isInlineName = (name: unknown): name is `machine:${string}` => typeof name === 'string' && name.startsWith(PREFIX)
@@ -103,6 +105,7 @@ export function inlineName(options: InlineOptions): string {
     firmware === 'bios' ? [] : `firmware=${firmware}`,
     seeds === 0 ? [] : `cloud-init=${seeds}`,
     from === undefined ? [] : `from=${from}`,
+    disks.flatMap((disk) => (disk.from === undefined ? [] : `from-${disk.name}=${disk.from}`)),
   ]
   const name = PREFIX + pairs.flat().join(',')
   if (name.length <= MAX_NAME_LENGTH) return name
@@ -117,7 +120,9 @@ export function readInlineName(name: string): InlineOptions {
     memory: all('memory')[0],
     cpus: Number(all('cpus')[0]),
     cpu: all('cpu')[0]?.replaceAll(':', ','),
-    disks: all('disk').map(splitDisk),
+    disks: all('disk')
+      .map(splitDisk)
+      .map((disk) => ({ ...disk, ...withoutUndefined({ from: all(`from-${disk.name}`)[0] }) })),
     ports: all('port'),
     allow: all('allow'),
     bridge: all('bridge')[0],

@@ -1,7 +1,7 @@
 // Machines that are made from a disk image and have no file. Their driver gets the options as the field `inline`.
 import { types } from 'node:util'
 import { checkObject, isRecord, withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, type Principal, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { PublishedWorkload } from '../../fleet/fleet-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
@@ -10,7 +10,7 @@ import { noRoom } from '../../fleet/room.js'
 import type { Rulebook } from '../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.js'
 import { nameTaken } from '../../workloads/free-name.js'
-import { digestOf, imageOf, withDigest } from '../image.js'
+import { digestOf, imageOf, joinImages, withDigest } from '../image.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { MachineSpec, Runnable } from '../run-spec.js'
 import { withCloudInitWarning } from './cloud-init-warning.js'
@@ -41,12 +41,14 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
 }
 
 async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Options): Promise<StartedWorkload> {
-  const { allow, bridge, cloudInit, cpu, cpus, disk, diskImage, disks, firmware, memory, ports, ...plain } = spec
+  const { allow, bridge, cloudInit, cpu, cpus, disk, diskImage, diskImages = {}, disks, firmware, memory, ports, ...plain } = spec
   const given = withoutUndefined({ allow, bridge, cloudInit, cpu, cpus, disk, disks, firmware, memory, ports })
   const { id = spec.machine, onBehalfOf: principal, signal } = options
   const declared = parts.rules.declaredOf(id)
   const isChange = Object.keys(given).length > 0
-  if (declared !== undefined && (isChange || (diskImage !== undefined && declared.inline === undefined))) throw declaredError(id)
+  checkObject('diskImages', diskImages)
+  const hasImage = diskImage !== undefined || Object.keys(diskImages).length > 0
+  if (declared !== undefined && (isChange || (hasImage && declared.inline === undefined))) throw declaredError(id)
   const findRunning = (): PublishedWorkload | undefined =>
     parts.view
       .workloads()
@@ -55,28 +57,47 @@ async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Opt
       )
   const run = (what: Runnable): Promise<StartedWorkload> =>
     parts.run(what, options).catch((error: unknown) => Promise.reject(withAdvice(error, findRunning())))
-  if (!isChange && diskImage === undefined && declared?.inline === undefined) return run(plain)
-  const bytes = types.isUint8Array(diskImage) ? imageOf(diskImage) : diskImage
-  if (bytes !== undefined) checkObject('diskImage', bytes, 'stream')
-  const digest = bytes && (await digestOf(bytes, signal ?? new AbortController().signal))
-  const inline = { ...(declared?.inline ?? given), ...withoutUndefined({ digest }) }
+  if (!isChange && !hasImage && declared?.inline === undefined) return run(plain)
+  const { image, ...named } = await readImages(diskImage, diskImages, signal ?? new AbortController().signal)
+  const inline = { ...(declared?.inline ?? given), ...named }
   const running = findRunning()
   const change = async (wanted: object): Promise<v.InferOutput<typeof Changed>> =>
     v.parse(Changed, await parts.call('change-machine', { workload: id, inline: wanted }, { principal, signal }))
   if (running === undefined || declared !== undefined || spec.useDisks !== undefined) {
-    const image = bytes && digest && { image: withDigest(bytes, digest) }
-    const started = await run({ kind: MACHINE_KIND, id, ...plain, inline, ...image })
+    const started = await run({ kind: MACHINE_KIND, id, ...plain, inline, ...withoutUndefined({ image }) })
     if ((disk ?? disks) === undefined || started.isNew === false) return started
     // Only its node knows its disks, and naming them again changes nothing. Best effort: the machine runs.
-    const { ignored } = (await change(withoutUndefined({ disk, disks })).catch(() => undefined)) ?? {}
+    const { ignored } = (await change(withoutUndefined({ disk, disks, images: named.images })).catch(() => undefined)) ?? {}
     return { ...started, ...withoutUndefined({ ignored }) }
   }
   if (running.kind !== MACHINE_KIND) throw nameTaken(id, `it is a program on ${running.node}; end it there`)
+  if (named.images !== undefined && running.node !== parts.self && !parts.view.supports(running.node, 'disk-images'))
+    throw new DwcpError('ERR_CORE_OLDER_NODE', `${id} is on ${running.node}, whose older version has an image only for its first disk`)
   await parts.requireKept({ id, owner: running.node }, options)
   // An owner of 3.4.0 would ignore the bridge.
   const why = whyNoBridge(parts.view.member(running.node), bridge || undefined)
   if (why !== undefined) throw noRoom(id, { [running.node]: why })
   return asFound(running, await change(inline))
+}
+
+/** Joins the images of a start, and names them for its driver. */
+async function readImages(
+  first: MachineSpec['diskImage'],
+  further: NonNullable<MachineSpec['diskImages']>,
+  signal: AbortSignal,
+): Promise<{ readonly image?: WorkloadImage; readonly digest?: string; readonly images?: readonly object[] }> {
+  const parts: WorkloadImage[] = []
+  const add = async (what: string, given: Uint8Array | WorkloadImage): Promise<{ digest: string; lengthBytes: number }> => {
+    const image = types.isUint8Array(given) ? imageOf(given) : given
+    checkObject(what, image, 'stream')
+    const digest = await digestOf(image, signal)
+    parts.push(withDigest(image, digest))
+    return { digest, lengthBytes: image.lengthBytes }
+  }
+  const digest = first === undefined ? undefined : (await add('diskImage', first)).digest
+  const images = []
+  for (const [disk, given] of Object.entries(further)) images.push({ disk, ...(await add(`diskImages.${disk}`, given)) })
+  return withoutUndefined(images.length === 0 ? { digest, image: parts[0] } : { digest, images, image: joinImages(parts) })
 }
 
 /** The result of a start that has found its machine on. */

@@ -7,6 +7,8 @@ import type {
   ArchiveRestoreOptions,
   ArchiveSink,
   ArchiveStore,
+  DiskExport,
+  DiskExportOptions,
   StoredBytes,
   WorkloadId,
 } from '@dwcp/interface'
@@ -22,6 +24,7 @@ import { requireWholeDisks } from '../primary/whole-disks.js'
 import { livingPid } from '../qemu-process.js'
 import { ArchiveReader, type Batch, reportOf, writeArchive } from './archive-format.js'
 import { readPieces } from './disk-pieces.js'
+import { exportDisks } from './export-disks.js'
 import { FilledSpace } from './filled-space.js'
 import { MachineSnapshots } from './machine-snapshots.js'
 import { describeMachine, readNamedFile } from './named-files.js'
@@ -29,7 +32,7 @@ import { restoreMachine } from './restore-machine.js'
 
 const Info = v.pipe(v.string(), v.parseJson(), v.object({ 'virtual-size': v.number(), 'full-backing-filename': v.optional(v.string()) }))
 
-/** Takes the archives of machines that are off, and restores archives. */
+/** Takes the archives of machines that are off, and restores and exports archives. */
 export class MachineArchives implements ArchiveStore {
   readonly snapshots: MachineSnapshots
   readonly #site: MachineSite
@@ -77,6 +80,10 @@ export class MachineArchives implements ArchiveStore {
 
   restore(id: WorkloadId, archives: ArchiveChain, options: ArchiveRestoreOptions): Promise<readonly string[]> {
     return restoreMachine({ site: this.#site, folder: this.#folder }, id, archives, options)
+  }
+
+  exportDisks(archive: StoredBytes, options: DiskExportOptions): Promise<DiskExport> {
+    return exportDisks(this.#site, archive, options)
   }
 }
 

@@ -102,7 +102,8 @@ export async function filesOfBase(path: string, definition: MachineDefinition): 
   return [...new Set(names)].map((name) => resolve(dirname(definition.file), name))
 }
 
-async function chainOf(path: string, { file }: MachineDefinition, format?: string): Promise<readonly Image[]> {
+/** Describes an image, and then those that it builds on. @throws `ERR_MACHINE_DEFINITION` */
+export async function chainOf(path: string, { file }: MachineDefinition, format?: string): Promise<readonly Image[]> {
   if (!existsSync(path)) throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which is missing on this node`)
   const words = ['info', '--force-share', '--backing-chain', '--output=json', ...(format === undefined ? [] : ['-f', format]), path]
   const text = await runTool('qemu-img', words).catch((error: unknown) => {

@@ -14,11 +14,13 @@ export interface Change
   readonly bridge?: string | undefined
   /** The size of the first disk. */
   readonly disk?: string | undefined
-  /** Each is `NAME:SIZE`, or `NAME:delete`, which removes that disk. */
+  /** Each is `NAME:SIZE`, or `NAME:delete`, which removes that disk. One with an image needs only its name. */
   readonly disks?: readonly string[] | undefined
   readonly cloudInit?: { readonly userData?: SeedPart; readonly networkConfig?: SeedPart } | undefined
   /** The SHA-256 of the image. */
   readonly digest?: string | undefined
+  /** The images of further disks. Those with a length are the last parts of the start's image, in this order. */
+  readonly images?: readonly { readonly disk: string; readonly digest: string; readonly lengthBytes?: number | undefined }[] | undefined
   /** Set if what it leaves out is to have its default, as in a spec. */
   readonly isComplete?: boolean | undefined
 }
@@ -59,6 +61,15 @@ const ChangeSchema = v.object({
     ),
   ),
   digest: v.optional(v.string()),
+  images: v.optional(
+    v.array(
+      v.object({
+        disk: v.pipe(v.string(), v.notValue(ROOT, `are for further disks, since ${ROOT} begins as its disk image`)),
+        digest: v.string(),
+        lengthBytes: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0))),
+      }),
+    ),
+  ),
   isComplete: v.optional(v.boolean()),
 })
 
@@ -88,18 +99,22 @@ export function withChange(former: InlineOptions | undefined, change: Change, pr
     ports = change.bridge ? [] : base.ports,
   } = change
   const bridge = change.bridge === '' ? undefined : (change.bridge ?? base.bridge)
-  const named = disksIn(change)
   const had = former?.disks ?? DEFAULTS.disks
+  // A new disk without a size grows to that of its image when that is read.
+  const named = disksIn(change, (name) => had.find((one) => one.name === name)?.size ?? '1MiB')
   const sizes = new Map(had.map(({ name, size }) => [name, size]))
   for (const { name } of had) if (change.isComplete && name !== ROOT && !named.some((one) => one.name === name)) sizes.delete(name)
   for (const [index, { name, size }] of named.entries()) {
     if (named.findIndex((one) => one.name === name) < index) throw machineError('ERR_MACHINE_DEFINITION', `the disk ${name} is named twice`)
     const least = present?.disks.find((one) => one.name === name)?.size
+    if (size === 'delete' && digestOfDisk(change, name) !== undefined)
+      throw machineError('ERR_MACHINE_DEFINITION', `the disk ${name} is to be deleted, and has an image`)
     if (size === 'delete') sizes.delete(name)
     else sizes.set(name, least !== undefined && bytesOf(size) < bytesOf(least) ? least : size)
   }
   const order = new Set([...(present?.disks ?? []).map(({ name }) => name), ...sizes.keys()])
-  const disks = [...order].flatMap((name) => (sizes.has(name) ? { name, size: sizes.get(name) ?? '' } : []))
+  const fromOf = (name: string): string | undefined => digestOfDisk(change, name) ?? present?.disks.find((one) => one.name === name)?.from
+  const disks = [...order].flatMap((name) => (sizes.has(name) ? { name, size: sizes.get(name) ?? '', from: fromOf(name) } : []))
   const from = change.digest?.slice(0, FROM_DIGITS) ?? former?.from
   return readInlineName(inlineName({ memory, cpus, cpu, disks, ports, allow, bridge, firmware, seeds: former?.seeds ?? 0, from }))
 }
@@ -122,7 +137,7 @@ export function unappliedIn(
   sizes: ReadonlyMap<string, number>,
   waiting: InlineOptions['disks'],
 ): string | undefined {
-  const parts = disksIn(change).flatMap(({ name, size }) => {
+  const parts = sizesIn(change).flatMap(({ name, size }) => {
     const sizeBytes = sizes.get(name)
     if (size === 'delete') return sizeBytes === undefined ? `${id} has no disk ${name} to delete` : []
     const isSmaller = sizeBytes !== undefined && Math.ceil(bytesOf(size) / MIB) * MIB < sizeBytes
@@ -133,16 +148,40 @@ export function unappliedIn(
   return parts.length > 0 ? parts.join('; ') : undefined
 }
 
-const disksIn = ({ disk, disks = [] }: Change): InlineOptions['disks'] => [
-  ...(disk === undefined ? [] : [{ name: ROOT, size: disk }]),
-  ...disks.map(splitDisk),
-]
+/** The disks that a change names, in its order. `sizeOf` gives the size of one that has only an image. */
+function disksIn({ disk, disks = [], images = [] }: Change, sizeOf: (name: string) => string): InlineOptions['disks'] {
+  const unsized = (name: string): InlineOptions['disks'][number] => ({ name, size: sizeOf(name) })
+  const listed = disks.map((text) => (images.some((image) => image.disk === text) ? unsized(text) : splitDisk(text)))
+  const unlisted = images.filter((image) => !listed.some(({ name }) => name === image.disk))
+  return [...(disk === undefined ? [] : [{ name: ROOT, size: disk }]), ...listed, ...unlisted.map((image) => unsized(image.disk))]
+}
 
-/** @throws `ERR_MACHINE_DISKS` if a machine that has disks is given another image, which would be ignored or would cost it its data */
-export function requireSameImage(id: string, { from }: InlineOptions, { digest }: Change): void {
-  if (digest === undefined || digest.slice(0, FROM_DIGITS) === from) return
-  const advice = `Leave the image out, choose another name, or delete those disks: dwcp delete-disks ${id}`
-  throw machineError('ERR_MACHINE_DISKS', `${id} has disks that were made from another image. ${advice}`)
+/** The disks to which a change gives a size. */
+export const sizesIn = (change: Change): InlineOptions['disks'] => disksIn(change, () => '').filter(({ size }) => size !== '')
+
+/** The first digits of the digest that a change gives the image of a further disk. */
+export const digestOfDisk = ({ images }: Change, name: string): string | undefined =>
+  images?.find(({ disk }) => disk === name)?.digest.slice(0, FROM_DIGITS)
+
+/**
+ * @param canMake - Whether a disk can be made now.
+ * @throws `ERR_MACHINE_DISKS` if a machine that has disks is given an image which would be ignored or would cost it its data
+ */
+export function requireSameImages(id: string, present: InlineOptions, change: Change, canMake: (disk: string) => boolean): void {
+  const refusal = (message: string): Error => machineError('ERR_MACHINE_DISKS', message)
+  if (change.digest !== undefined && change.digest.slice(0, FROM_DIGITS) !== present.from) {
+    const advice = `Leave the image out, choose another name, or delete those disks: dwcp delete-disks ${id}`
+    throw refusal(`${id} has disks that were made from another image. ${advice}`)
+  }
+  for (const { disk } of change.images ?? []) {
+    const own = present.disks.find(({ name }) => name === disk)
+    if (own?.from === digestOfDisk(change, disk) || canMake(disk)) continue
+    throw refusal(
+      own === undefined
+        ? `${id} is on, or a start that was cut has left a file of its disk ${disk}. To make that disk from an image, stop the machine, or else start it once without the disk`
+        : `the disk ${disk} of ${id} was not made from that image. Leave the image out, choose another name, or start once with ${disk}:delete`,
+    )
+  }
 }
 
 /** Says what differs between two names, as in `memory 2GiB, no disk logs`. */

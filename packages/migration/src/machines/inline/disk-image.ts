@@ -9,6 +9,8 @@ import { DiskRoom } from '../disks/disk-room.js'
 import { type Image, ImageSchema } from '../disks/image-files.js'
 import { sizeText } from '../errors.js'
 import { runTool } from '../host.js'
+import { ROOT } from '../inline-definition.js'
+import type { Change } from './changes.js'
 import { formatOfImage, sizeOfFixedVhd } from './image-format.js'
 import { requireWhole } from './whole-image.js'
 
@@ -38,10 +40,26 @@ export async function openDiskImage(path: string): Promise<WorkloadImage> {
   return image
 }
 
+/** Takes the image of a start apart, by the names of the disks. What precedes the parts of further disks is for the first. */
+export function imagesOfDisks(joined: WorkloadImage | undefined, { images = [] }: Change): ReadonlyMap<string, WorkloadImage> {
+  const sent = images.flatMap(({ disk, lengthBytes }) => (lengthBytes === undefined ? [] : { disk, lengthBytes }))
+  if (joined === undefined || sent.length === 0) return new Map(joined && [[ROOT, joined]])
+  const rootBytes = sent.reduce((rest, { lengthBytes }) => rest - lengthBytes, joined.lengthBytes)
+  const found = new Map<string, WorkloadImage>()
+  let endBytes = joined.lengthBytes
+  for (const { disk, lengthBytes } of [...(rootBytes > 0 ? [{ disk: ROOT, lengthBytes: rootBytes }] : []), ...sent].toReversed()) {
+    endBytes -= lengthBytes
+    const part = joined.path === undefined ? joined.parts?.at(-1 - found.size) : rangeOf(joined.path, endBytes, lengthBytes)
+    if (endBytes < 0 || found.has(disk) || part?.lengthBytes !== lengthBytes) throw badImage(`it lacks a part for the disk ${disk}`)
+    found.set(disk, part)
+  }
+  return found
+}
+
 /** Puts an image into `folder`, where nobody else can change it between the check of its header and its use. @throws `ERR_MACHINE_IMAGE` */
-export async function receiveDiskImage(image: WorkloadImage, folder: string): Promise<Image> {
+export async function receiveDiskImage(image: WorkloadImage, folder: string, disk = ROOT): Promise<Image> {
   await mkdir(folder, { recursive: true, mode: 0o700 })
-  const path = join(folder, 'disk-image')
+  const path = join(folder, `image-of-${disk}`)
   const isLinked =
     image.path !== undefined &&
     (await compressionOf(image)) === undefined &&

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import type { WorkloadSpec } from '@dwcp/interface'
+import { isDwcpError, type WorkloadImage, type WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { scratchOf } from '../containers/receive-image.js'
 import { bytesOf, type MachineDefinition } from '../definition.js'
@@ -13,10 +13,12 @@ import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { saveDisk } from '../saved-disks.js'
-import { type Change, parseChange, requireSameImage, withChange } from './changes.js'
-import { receiveDiskImage } from './disk-image.js'
+import { type Change, digestOfDisk, parseChange, requireSameImages, sizesIn, withChange } from './changes.js'
+import { imagesOfDisks, receiveDiskImage } from './disk-image.js'
 import { requireBoot } from './next-boot.js'
 import { hasSeed, holdsSeed, readDefaultSeed, readSeedData, readWaitingSeed, type SeedData, writeSeed } from './seed.js'
+
+type Disk = InlineOptions['disks'][number]
 
 const FromCopy = v.object({ isFromCopy: v.literal(true) })
 
@@ -36,7 +38,8 @@ export class InlineStart implements AsyncDisposable {
   readonly #change: Change
   readonly #present: InlineOptions | undefined
   readonly #options: InlineOptions
-  #image: Image | undefined
+  /** The images from which disks are to be made, by the names of those. */
+  readonly #images = new Map<string, Image>()
   #seed: SeedData | undefined
   #before: { readonly record: MachineRecord | undefined; readonly disks: readonly string[] } | undefined
 
@@ -79,36 +82,30 @@ export class InlineStart implements AsyncDisposable {
     return this.#change.allow !== undefined
   }
 
-  /** Checks the image, and finds what has changed. It changes no disk. */
+  /** Checks the images, and finds what has changed. It changes no disk. */
   async prepare(): Promise<void> {
     const { id, image } = this.#spec
     const files = this.#files
-    const { disk, disks: named = [] } = this.#change
+    const given = imagesOfDisks(image, this.#change)
+    const isMissing = (name: string): boolean => !existsSync(files.disk(0, { name }))
     let { cloudInit } = this.#change
-    let { disks, seeds } = this.#options
+    let { seeds } = this.#options
     this.#before = { record: await files.readRecord().catch(() => undefined), disks: files.presentDisks() }
-    if (existsSync(files.disk(0, { name: ROOT }))) {
+    if (!isMissing(ROOT)) {
       const now = this.#present ?? this.#options
-      if (this.#present !== undefined) requireSameImage(id, now, this.#change)
+      if (this.#present !== undefined) requireSameImages(id, now, this.#change, isMissing)
       // A disk grows for good before QEMU starts. The memory and the ports are reserved before that.
       await requireBoot(this.#site, id, { now, waiting: now, wanted: { ...this.#options, ports: now.ports } }, Number.POSITIVE_INFINITY)
     } else {
-      if (image === undefined)
+      if (!given.has(ROOT))
         throw machineError('ERR_MACHINE_DISKS', `this node has no disks of ${id}, or lacks the first: start it with --disk-image`)
-      await rm(scratchOf(files), { recursive: true, force: true })
-      this.#image = await receiveDiskImage(image, scratchOf(files))
-      const [root, ...others] = disks
-      const leastBytes = this.#image['virtual-size']
-      const isTooSmall = bytesOf(root?.size ?? '') < leastBytes
-      if (isTooSmall && (disk !== undefined || named.some((one) => one.startsWith(`${ROOT}:`))))
-        throw machineError(
-          'ERR_MACHINE_DEFINITION',
-          `the disk of ${id} is to have ${root?.size}, and its image has ${sizeText(leastBytes)}`,
-        )
-      if (isTooSmall) disks = [{ name: ROOT, size: `${Math.ceil(leastBytes / 1024)}KiB` }, ...others]
+      if (this.#present !== undefined) requireSameImages(id, this.#present, { images: this.#change.images }, isMissing)
       // A cloud image sets up its network only if cloud-init finds a drive.
       if (seeds === 0) cloudInit ??= {}
     }
+    if (image !== undefined) await rm(scratchOf(files), { recursive: true, force: true })
+    const disks = []
+    for (const disk of this.#options.disks) disks.push(isMissing(disk.name) ? await this.#planDisk(disk, given.get(disk.name)) : disk)
     if (cloudInit !== undefined || (seeds > 0 && !hasSeed(files))) {
       const data = await readSeedData(this.#site, id, cloudInit)
       if (!(await holdsSeed(files, data))) [this.#seed, seeds] = [data, seeds + 1]
@@ -122,11 +119,35 @@ export class InlineStart implements AsyncDisposable {
     this.name = inlineName({ ...this.#options, disks, seeds })
   }
 
+  /** Receives the image of a disk that is to be made, and gives the disk room for it. */
+  async #planDisk(disk: Disk, image: WorkloadImage | undefined): Promise<Disk> {
+    const { id } = this.#spec
+    const { name, size } = disk
+    if (image === undefined) {
+      if (digestOfDisk(this.#change, name) === undefined) return { name, size }
+      // A disk that was lost is refused later, or is made blank by an order.
+      if (this.#files.hasDisks && this.#present?.disks.some((one) => one.name === name)) return disk
+      throw machineError('ERR_MACHINE_DISKS', `the disk ${name} of ${id} is to begin from an image, which this start lacks`)
+    }
+    const received = await receiveDiskImage(image, scratchOf(this.#files), name).catch((error: unknown) => {
+      if (name === ROOT || !isDwcpError(error, 'ERR_MACHINE_IMAGE')) throw error
+      throw machineError('ERR_MACHINE_IMAGE', `the disk ${name} of ${id}: ${error.message}`, error)
+    })
+    this.#images.set(name, received)
+    const leastBytes = received['virtual-size']
+    if (bytesOf(size) >= leastBytes) return disk
+    if (!sizesIn(this.#change).some((one) => one.name === name)) return { ...disk, size: `${Math.ceil(leastBytes / 1024)}KiB` }
+    const which = name === ROOT ? 'the disk' : `the disk ${name}`
+    throw machineError('ERR_MACHINE_DEFINITION', `${which} of ${id} is to have ${size}, and its image has ${sizeText(leastBytes)}`)
+  }
+
   /** The definition from which the missing disks are made. */
   withContent(definition: MachineDefinition): MachineDefinition {
-    const image = this.#image
-    const content = image && { from: image.filename, format: image.format }
-    return { ...definition, disks: definition.disks.map((disk) => (disk.name === ROOT ? { ...disk, ...content } : disk)) }
+    const disks = definition.disks.map((disk) => {
+      const image = this.#images.get(disk.name ?? '')
+      return image === undefined ? disk : { ...disk, from: image.filename, format: image.format }
+    })
+    return { ...definition, disks }
   }
 
   /** Gives a guest that has not started yet its data for cloud-init. */

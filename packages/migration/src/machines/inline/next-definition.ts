@@ -8,7 +8,7 @@ import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
-import { type Change, describeChange, parseChange, requireSameImage, unappliedIn, withChange, withoutShrinking } from './changes.js'
+import { type Change, describeChange, parseChange, requireSameImages, unappliedIn, withChange, withoutShrinking } from './changes.js'
 import { requireBoot } from './next-boot.js'
 import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, writeSeed, writeWaitingSeed } from './seed.js'
 
@@ -73,7 +73,7 @@ export class NextDefinition {
     const change = parseChange(given)
     const now = readInlineName(definition.name)
     const waiting = readInlineName((await readLineage(files))?.next ?? definition.name)
-    requireSameImage(id, now, change)
+    requireSameImages(id, now, change, () => false)
     const sizes = await this.#sizes()
     const wanted = withoutShrinking(withChange(waiting, change, now), now, sizes)
     if (change.allow !== undefined) site.network.requireCalls(id, { ...definition, allow: wanted.allow })

@@ -35,7 +35,7 @@ import {
 const MAX_SNAPSHOTS = 64
 /** No quota bounds the disks of a tenant, so its snapshots are few. */
 const MAX_SNAPSHOTS_OF_TENANT = 8
-const SnapshotName = v.pipe(v.string(), v.regex(/^\w[\w.-]{0,63}$/, 'it may have up to 64 letters, digits, dots, hyphens and underscores'))
+export const SnapshotName: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^\w[\w.-]{0,63}$/, 'it may have up to 64 letters, digits, dots, hyphens and underscores'))
 const Chosen = v.object({ workload: Text, name: SnapshotName, on: v.optional(Text) })
 const Notes = v.array(v.string())
 const Listed = v.object({
@@ -141,13 +141,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
     result: v.object({ node: Text, isRunning: v.boolean(), notes: Notes }),
     events: ReadProgress,
     async handle({ as, name, on, ports, workload }, context) {
-      const snapshot = name === undefined ? undefined : await findExpected({ workload, name, on }, context)
-      if (snapshot?.isOfFormerDisks && on === undefined && context.fleet.disks.heardOf(workload).newest.length > 0)
-        throw snapshotError(
-          workload,
-          'other-machine',
-          `that is ${snapshotInWords(snapshot)}: to clone it all the same, add --on ${snapshot.node}`,
-        )
+      const snapshot = name === undefined ? undefined : await findToCopy('clone', { workload, name, on }, context)
       // The machine's node has its definition. A snapshot outlives that node.
       const node = await findMachine(workload, context).then(
         ({ node: home }) => (home === context.node.id || context.fleet.view.supports(home, 'snapshots') ? home : (snapshot?.node ?? home)),
@@ -333,22 +327,32 @@ async function findExpected(args: v.InferOutput<typeof Chosen>, context: Operati
   throw snapshotError(args.workload, 'ambiguous', `${why}: name its uid, or add --on ${snapshot.node}`)
 }
 
+/** Finds a snapshot that is to be copied. That of an earlier machine of the name must be asked for with `on`. */
+export async function findToCopy(verb: string, args: Parameters<typeof findSnapshot>[0], context: OperationContext): Promise<PlacedSnapshot> {
+  const { on, workload } = args
+  const snapshot = await findExpected(args, context)
+  if (!snapshot.isOfFormerDisks || on !== undefined || context.fleet.disks.heardOf(workload).newest.length === 0) return snapshot
+  const advice = `to ${verb} it all the same, add --on ${snapshot.node}`
+  throw snapshotError(workload, 'other-machine', `that is ${snapshotInWords(snapshot)}: ${advice}`)
+}
+
 const findHome = (workload: WorkloadId, context: OperationContext): Promise<NodeId> =>
   (context.runtime.table.has(workload) ? hereOrNamesake : findOwner)(workload, context, true)
 
 /** The newest disks of a machine that is on or off. */
-async function findMachine(workload: WorkloadId, context: OperationContext): Promise<NodeDisks> {
+export async function findMachine(workload: WorkloadId, context: OperationContext): Promise<NodeDisks> {
   const node = await findHome(workload, context)
   const { all } = await context.fleet.disks.survey(workload)
   const disks = all.find((one) => one.node === node && one.kind === MACHINE_KIND && (one.sizeBytes > 0 || one.isIncomplete))
   if (disks !== undefined) requireExpected(context.expected, { node, uid: uidOfDisks(disks) })
   if (disks !== undefined) return disks
-  throw new DwcpError('ERR_CORE_UNSUPPORTED', `snapshots are for virtual machines with disks, and ${workload} is none`, {
+  throw new DwcpError('ERR_CORE_UNSUPPORTED', `exports and snapshots are for virtual machines with disks, and ${workload} is none`, {
     details: { workload },
   })
 }
 
-async function confined<T extends object>(workload: WorkloadId, { role, tenant }: OperationContext, call: () => Promise<T>): Promise<T> {
+/** Keeps a tenant to its own machines. */
+export async function confined<T extends object>(workload: WorkloadId, { role, tenant }: OperationContext, call: () => Promise<T>): Promise<T> {
   const result = await callAsTenant(role && tenant, workload, call)
   return (role && tenant) === undefined ? result : withoutPaths(result)
 }

@@ -1,7 +1,8 @@
-import { codeOf, disposable, LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
+import { codeOf, LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { LoadedObjects } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../../../limits.js'
+import { requireCopyHere, takeExportSlot } from '../../../operations/entry/exports.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { shardCountOf } from '../../../workloads/shard-count.js'
@@ -12,10 +13,6 @@ import { laterShards } from '../calls/shards.js'
 const SETTLE_MS = 30_000
 /** The errors that these cause. */
 const PASSING = ['ERR_WORKLOAD_STATE', 'ERR_WORKLOAD_MOVED', 'ERR_CORE_NO_ANSWER']
-/** Each export holds a thread and a copy of a shard. A tenant has its own count, so that it cannot lock others out. */
-const MAX_EXPORTS = 4
-
-const running = new WeakMap<object, Set<{ readonly tenant: string | undefined }>>()
 
 /**
  * Sends the objects of a class as events. Each shard's owner gives a checkpoint as for a backup, and this node reads its own copy of
@@ -26,7 +23,7 @@ export async function exportObjects(
   prefix: string,
   call: OperationContext<{ text: string }>,
 ): Promise<{ readonly count: number }> {
-  using _slot = takeSlot(call)
+  using _slot = takeExportSlot(call)
   using ending = new LinkedAbort(call.signal, call.context.closing)
   const context = { ...call, signal: ending.signal }
   const shards = [workload]
@@ -41,17 +38,6 @@ export async function exportObjects(
     }
   }
   return { count }
-}
-
-function takeSlot({ node, role, tenant }: OperationContext): Disposable {
-  const slot = { tenant: role && tenant }
-  const slots = running.get(node) ?? new Set()
-  if ([...slots].filter((other) => other.tenant === slot.tenant).length >= MAX_EXPORTS)
-    throw new DwcpError('ERR_WORKLOAD_BUSY', `${node.id} runs ${MAX_EXPORTS} exports already; try again when one has ended`, {
-      retryable: true,
-    })
-  running.set(node, slots.add(slot))
-  return disposable(() => void slots.delete(slot))
 }
 
 async function loadSettled(
@@ -85,16 +71,14 @@ async function loadSettled(
 
 /** @throws unless this node may have a checkpoint of the shard. */
 async function ownerOf(shard: WorkloadId, call: OperationContext): Promise<NodeId> {
-  const { context, fleet, node, runtime, signal } = call
+  const { fleet, node, runtime, signal } = call
   const owner = runtime.table.has(shard) ? node.id : await unlessAborted(signal, findOwner(shard, call))
   const listed = fleet.view.workloads().find((one) => one.id === shard && one.node === owner)
   if ((listed?.kind ?? PROGRAM_KIND) !== PROGRAM_KIND) throw unsupported(shard, 'was not built from a class, so it has no objects')
   if (owner === node.id ? !runtime.table.isDurable(shard) : listed !== undefined && !listed.durable)
     throw unsupported(shard, 'is not durable, and an export reads a checkpoint, as a backup does: start it with --durable')
   if (owner === node.id) return owner
-  await context.rules.refresh(shard, signal)
-  const why = context.rules.whyNotOn(shard, node.id)
-  if (why !== undefined) throw new DwcpError('ERR_CORE_DENIED', `an export would copy ${shard} to ${node.id}, and ${why}: ask ${owner}`)
+  await requireCopyHere(shard, owner, call)
   if (fleet.view.supports(owner, 'checkpoints')) return owner
   throw new DwcpError('ERR_CORE_OLDER_NODE', `${shard} is on ${owner}, whose older version sends no checkpoints: upgrade it`)
 }

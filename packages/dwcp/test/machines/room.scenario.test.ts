@@ -106,3 +106,13 @@ test('a source whose disk is full says so, and its guest runs on', PATIENT, asyn
   await expect(a.node.migrate('vm', b.node.id, { downtimeMs: 10_000 })).rejects.toThrow(/vm cannot move, since the disk of .* is full/)
   expect(await a.status()).toBe('running')
 })
+
+test('machines without a file fill the memory that their node offers, to the last byte', PATIENT, async () => {
+  const { node } = await openSite('a', { node: { capacity: { memoryBytes: 32 << 20 } } })
+  const run = (machine: string) => node.run({ machine, diskImage: Buffer.alloc(512, 1), memory: '16MiB', disk: '1MiB' })
+  await run('one')
+  await run('two')
+  await node.operations.call('snapshot.take', { workload: 'two', name: 'then' })
+  expect(await node.operations.call('snapshot.restore', { workload: 'two', name: 'then' })).toMatchObject({ isRunning: true })
+  await expect(run('three')).rejects.toMatchObject({ code: 'ERR_CORE_NO_ROOM' })
+})

@@ -11,7 +11,7 @@ import { definitionOf, isImageName } from './image-definition.js'
 import { inlineDefinition, isInlineName } from './inline-definition.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { MachineSwitch } from './machine-switch.js'
-import { corruptsAligned, isAligned, needsPadding } from './memory-padding.js'
+import { corruptsAligned, isAligned, needsPadding, PADDING_BYTES } from './memory-padding.js'
 import { readWithOwnPorts } from './own-ports.js'
 import { readOffer } from './processor-offers.js'
 import { type Launch, livingPid } from './qemu-process.js'
@@ -158,6 +158,9 @@ export class MachineSite {
 }
 
 export const hasNoFile = (name: unknown): boolean => isImageName(name) || isInlineName(name)
+
+/** The memory that a machine reserves on its node. The padding that the node adds is not its user's to count. */
+export const reservedMemoryOf = ({ memory, name }: MachineDefinition): number => (hasNoFile(name) ? memory - PADDING_BYTES : memory)
 
 function familyOf(type: string): string {
   return /^pc-[^-]+/.exec(type)?.[0] ?? type

@@ -8,7 +8,7 @@ import type { MachineDefinition } from '../definition.js'
 import { asDurable } from '../durable-definition.js'
 import { machineError } from '../errors.js'
 import { requireProcessors } from '../inline/next-boot.js'
-import { hasNoFile, type MachineSite } from '../machine-site.js'
+import { hasNoFile, type MachineSite, reservedMemoryOf } from '../machine-site.js'
 import type { ArchivedDisk } from './archive-format.js'
 
 interface Restored {
@@ -25,7 +25,7 @@ export async function requireBootAfterRestore(site: MachineSite, id: WorkloadId,
   try {
     const { definition: now } = await files.readRecord()
     if (now.durable) asDurable(definition, now.durable)
-    requireRoom?.(definition.memory)
+    requireRoom?.(reservedMemoryOf(definition))
     await site.network.requirePorts(id, definition)
     await site.bridges.require(id, definition)
     // A second QEMU cannot try them: it would take the sockets, the files and the devices that they name from the first.

@@ -19,6 +19,7 @@ import { parseVolumes } from '../image-volumes.js'
 import { MAX_DISK_IMAGE_BYTES } from '../inline/disk-image.js'
 import { InlineStart } from '../inline/inline-start.js'
 import { MachineFiles } from '../machine-files.js'
+import { reservedMemoryOf } from '../machine-site.js'
 import { MoveSite } from '../move/move-site.js'
 import { Arrival } from '../move/off/arrival.js'
 import { MachineDisks } from '../move/off/machine-disks.js'
@@ -99,11 +100,11 @@ export function createQemuDriver(options: QemuDriverOptions): HostingDriver {
       parseVolumes(spec['volumes'])
       const inline = await InlineStart.of(site, spec)
       const { definition } = await site.plan(inline?.name ?? definitionNameOf(spec))
-      const { bridge, disks, memory } = definition
+      const { bridge, disks } = definition
       // Only a start that names hosts is refused for them. A spec without an id is being declared, and may run on another node.
       if ((spec['allow'] !== undefined || inline?.namesCalls) && spec.id !== '') site.network.requireCalls(spec.id, definition)
       if (spec.id !== '') await site.bridges.require(spec.id, definition)
-      return { memoryBytes: inline?.isKnown === false ? 0 : memory, hasDisks: disks.length > 0, bridge }
+      return { memoryBytes: inline?.isKnown === false ? 0 : reservedMemoryOf(definition), hasDisks: disks.length > 0, bridge }
     },
     describeHost: async () => ({ ...(await site.offer()), ...site.bridges.traits }),
     useHosts: (hostsOf) => void (site.hostsOf = hostsOf),

@@ -116,3 +116,18 @@ test('machines without a file fill the memory that their node offers, to the las
   expect(await node.operations.call('snapshot.restore', { workload: 'two', name: 'then' })).toMatchObject({ isRunning: true })
   await expect(run('three')).rejects.toMatchObject({ code: 'ERR_CORE_NO_ROOM' })
 })
+
+test('what a guest writes while its disks are read leaves 64 MiB free', PATIENT, async ({ skip }) => {
+  const a = await openSite('a', { definition: { disks: [{ size: '1GiB' }] } })
+  if (!limitRoom(a, 120)) skip('this process may not mount')
+  await start(a)
+  await a.onDisk('write -P 1 0 40M')
+  let hasWritten = false
+  const onEvent = async ({ data }: { data?: string }): Promise<void> => {
+    if (data === '' || hasWritten) return
+    hasWritten = true
+    await a.onDisk('write -P 2 0 40M')
+  }
+  await expect(a.node.operations.call('export-disks', { workload: 'vm' }, { onEvent })).rejects.toThrow('keeps 64 MiB for the guests')
+  await a.expectRunning()
+})

@@ -13,7 +13,7 @@ import {
   type StoredBytes,
   type WorkloadId,
 } from '@dwcp/interface'
-import { DiskRoom, mib } from '../disks/disk-room.js'
+import { DiskRoom } from '../disks/disk-room.js'
 import { machineError, snapshotError } from '../errors.js'
 import { machineDirectory } from '../machine-files.js'
 import { type ArchivedDisk, type ArchiveHead, ArchiveReader, type Batch, writeArchive } from './archive-format.js'
@@ -47,9 +47,6 @@ interface Background {
   readonly isHandOver: boolean
   readonly ending: AbortController
 }
-
-/** A snapshot leaves so much free, since a file system that runs full pauses each guest that writes. */
-const SPARE_BYTES = 64 << 20
 
 /** Keeps snapshots in `.snapshots` of the folder of machines. They are apart from the disks, so no move, replica or backup waits for them. */
 export class MachineSnapshots implements SnapshotStore, SnapshotCare {
@@ -198,8 +195,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
       await using scratch = this.#scratch(randomUUID())
       using room = new DiskRoom(`the snapshots of ${id}`, scratch.path, this.#folderOf(id))
       let leftBytes = missing.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-      const reserve = (writtenBytes: number): Promise<void> =>
-        room.reserve(leftBytes - writtenBytes + SPARE_BYTES, `That keeps ${mib(SPARE_BYTES)} for the guests`)
+      const reserve = (writtenBytes: number): Promise<void> => room.reserveBesideGuests(leftBytes - writtenBytes)
       for (const file of missing) {
         await reserve(0)
         await mkdir(scratch.path, { recursive: true, mode: 0o700 })
@@ -346,8 +342,7 @@ export class MachineSnapshots implements SnapshotStore, SnapshotCare {
   ): Promise<void> {
     await using scratch = this.#scratch(id)
     using room = new DiskRoom(`a snapshot of ${id}`, scratch.path)
-    const reserve = (writtenBytes: number): Promise<void> =>
-      room.reserve(STEP_BYTES + SPARE_BYTES, `That is after its first ${mib(writtenBytes)}, and keeps ${mib(SPARE_BYTES)} for the guests`)
+    const reserve = (writtenBytes: number): Promise<void> => room.reserveBesideGuests(STEP_BYTES, writtenBytes)
     await reserve(0)
     await mkdir(scratch.path, { recursive: true, mode: 0o700 })
     await writeInSteps(join(scratch.path, name), streamOf(head, batches), { reserve, signal })

@@ -1,6 +1,8 @@
 import { type FileHandle, open, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { writeAll } from '@dwcp/base'
 import { copyRuns, type FileExtent, fileSink, fileSource } from '@dwcp/native-rdma/pipe'
+import { DiskRoom } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { type PipedPieces, pipeRefusal } from './archive-file.js'
@@ -27,6 +29,11 @@ export class PassSpool implements AsyncDisposable {
 
   /** @param copying - Its `threads` are those that the source of piped pages can serve. */
   async add({ disk, pieces }: Batch, copying: { readonly threads: number; readonly signal: AbortSignal }): Promise<void> {
+    // The account cannot see a file without a name grow, so each batch has its own reservation.
+    using room = new DiskRoom('what the guest has written while its disks were read', dirname(this.#path))
+    const lengthBytes =
+      'source' in pieces ? pieces.pages.length * PAGE_BYTES : pieces.reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0)
+    if (lengthBytes > 0) await room.reserveBesideGuests(lengthBytes, this.#lengthBytes)
     this.#kept.push({ disk, read: await ('source' in pieces ? this.#addPiped(pieces, copying) : this.#addPieces(pieces)) })
   }
 

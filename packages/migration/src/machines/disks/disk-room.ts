@@ -6,6 +6,8 @@ import { machineError } from '../errors.js'
 
 /** A writer that does not know its total reserves at least so much at a time. */
 const STEP_BYTES = 4 << 20
+/** A writer that is no disk leaves so much free for the guests. */
+const SPARE_BYTES = 64 << 20
 
 /** All reservations of this process, each with its file system and the room that its directories will take in the end. */
 const account = new Map<DiskRoom, { readonly device: number; readonly finalBytes: number }>()
@@ -34,12 +36,22 @@ export class DiskRoom implements Disposable {
    * @throws `ERR_MACHINE_NO_ROOM`
    */
   reserve(moreBytes: number, advice?: string): Promise<void> {
+    return this.#reserve(moreBytes, 0, advice)
+  }
+
+  /** As `reserve`, but leaves room for the guests. `writtenBytes` is for the refusal. @throws `ERR_MACHINE_NO_ROOM` */
+  reserveBesideGuests(moreBytes: number, writtenBytes = 0): Promise<void> {
+    const after = writtenBytes > 0 ? `is after its first ${mib(writtenBytes)}, and ` : ''
+    return this.#reserve(moreBytes, SPARE_BYTES, `That ${after}keeps ${mib(SPARE_BYTES)} for the guests`)
+  }
+
+  #reserve(moreBytes: number, spareBytes: number, advice: string | undefined): Promise<void> {
     const disposals = this.#disposals
     return turns.run(async () => {
       const { device, folder, freeBytes, heldBytes, reservedBytes } = await this.#look()
-      if (moreBytes > Math.max(0, freeBytes - reservedBytes)) {
+      if (moreBytes + spareBytes > Math.max(0, freeBytes - reservedBytes)) {
         const reserved = reservedBytes > 0 ? `, of which ${mib(reservedBytes)} are reserved for other disks that are being written` : ''
-        const message = `it needs ${mib(moreBytes)} more, and ${mib(freeBytes - (freeBytes % 2 ** 20))} are free in ${folder}${reserved}`
+        const message = `it needs ${mib(moreBytes + spareBytes)} more, and ${mib(freeBytes - (freeBytes % 2 ** 20))} are free in ${folder}${reserved}`
         throw machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${this.#what}: ${message}${advice ? `. ${advice}` : ''}`)
       }
       if (disposals !== this.#disposals) return

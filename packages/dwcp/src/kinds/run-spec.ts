@@ -42,7 +42,7 @@ export interface MachineOptions {
   readonly bridge?: string
   /** @defaultValue 'bios' */
   readonly firmware?: 'bios' | 'uefi'
-  /** The texts that cloud-init reads. Only the machine's own drive gets them. Other texts than it has make cloud-init run again. */
+  /** The texts that cloud-init reads. Only the machine's own drive gets them. One that is left out stays. Others make cloud-init run again. */
   readonly cloudInit?: { readonly userData?: string | undefined; readonly networkConfig?: string | undefined }
 }
 

@@ -131,3 +131,17 @@ test('a change that is taken back leaves the replica of a durable machine too', 
   await change(a, { disk: '1GiB' })
   expect((await change(a, { disk: '1MiB' })).ignored).toContain('no longer grows to 1GiB')
 })
+
+test('one part of the data for cloud-init keeps the other, unless that is given empty', OPTIONS, async () => {
+  const a = await running({ cloudInit: { userData: 'marker-user\n', networkConfig: 'marker-net\n' } })
+  const afterBoot = async (changes: MachineOptions): Promise<readonly string[]> => {
+    await stop(a)
+    await change(a, changes)
+    return (await seedOn(a)).slice(1)
+  }
+  expect(await afterBoot(seed('two'))).toEqual(['marker-net', 'marker-two'])
+  await change(a, seed('three'))
+  await change(a, { cloudInit: { networkConfig: 'marker-lan\n' } })
+  expect(await afterBoot({})).toEqual(['marker-lan', 'marker-three'])
+  expect(await afterBoot({ cloudInit: { networkConfig: '' } })).toEqual(['marker-three'])
+})

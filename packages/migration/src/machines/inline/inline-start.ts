@@ -16,7 +16,7 @@ import { saveDisk } from '../saved-disks.js'
 import { type Change, digestOfDisk, parseChange, requireSameImages, sizesIn, withChange } from './changes.js'
 import { imagesOfDisks, receiveDiskImage } from './disk-image.js'
 import { requireBoot } from './next-boot.js'
-import { hasSeed, holdsSeed, readDefaultSeed, readSeedData, readWaitingSeed, type SeedData, writeSeed } from './seed.js'
+import { hasSeed, holdsSeed, readDefaultSeed, readSeedData, readWaitingSeed, type SeedData, withKeptParts, writeSeed } from './seed.js'
 
 type Disk = InlineOptions['disks'][number]
 
@@ -88,8 +88,8 @@ export class InlineStart implements AsyncDisposable {
     const files = this.#files
     const given = imagesOfDisks(image, this.#change)
     const isMissing = (name: string): boolean => !existsSync(files.disk(0, { name }))
-    let { cloudInit } = this.#change
     let { seeds } = this.#options
+    let cloudInit = await withKeptParts(files, this.#change, seeds !== this.#present?.seeds)
     this.#before = { record: await files.readRecord().catch(() => undefined), disks: files.presentDisks() }
     if (!isMissing(ROOT)) {
       const now = this.#present ?? this.#options

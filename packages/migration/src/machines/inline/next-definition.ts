@@ -10,7 +10,7 @@ import type { QemuProcess } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { type Change, describeChange, parseChange, requireSameImages, unappliedIn, withChange, withoutShrinking } from './changes.js'
 import { requireBoot } from './next-boot.js'
-import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, writeSeed, writeWaitingSeed } from './seed.js'
+import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, withKeptParts, writeWaitingSeed } from './seed.js'
 
 interface NextParts {
   readonly record: MachineRecord
@@ -78,7 +78,8 @@ export class NextDefinition {
     const wanted = withoutShrinking(withChange(waiting, change, now), now, sizes)
     if (change.allow !== undefined) site.network.requireCalls(id, { ...definition, allow: wanted.allow })
     await requireBoot(site, id, { now, waiting, wanted }, freeBytes)
-    const seeds = change.cloudInit === undefined ? waiting.seeds : await this.#storeSeed(change.cloudInit, now.seeds, waiting.seeds)
+    const cloudInit = await withKeptParts(files, change, waiting.seeds !== now.seeds)
+    const seeds = cloudInit === undefined ? waiting.seeds : await this.#storeSeed(cloudInit, now.seeds, waiting.seeds)
     const name = inlineName({ ...wanted, seeds })
     const next = name === definition.name ? undefined : name
     if (name !== inlineName(waiting) || this.#isUnconfirmed) {
@@ -110,10 +111,7 @@ export class NextDefinition {
     // The QEMU of a guest that has arrived paused may not write to its disks yet.
     if ((await qemu.qmp.status()) !== 'running')
       throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its data for cloud-init cannot be changed: let it run first`)
-    // A node of 3.3.0 or earlier, which does not name its QEMU, would start the machine without the data that waits.
-    const hasOlder = (await site.hostsOf?.(id))?.some((host) => (host['problem'] ?? host['qemu']) === undefined)
-    const machine = { id, bridge: record.definition.bridge }
-    await (hasOlder && !isPresent ? writeSeed(files, qemu, machine, data) : writeWaitingSeed(files, qemu, isPresent ? undefined : data))
+    await writeWaitingSeed(files, qemu, isPresent ? undefined : data)
     return isPresent ? now : waiting + 1
   }
 

@@ -16,7 +16,7 @@ import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { hostnameOf } from '../network/addresses.js'
 import type { QemuProcess } from '../qemu-process.js'
-import type { Change } from './changes.js'
+import { type Change, parseChange } from './changes.js'
 
 export interface SeedData {
   readonly userData: string
@@ -48,7 +48,30 @@ export async function readSeedData(
     if (given === undefined || secret !== undefined) return secret
     throw machineError('ERR_MACHINE_DEFINITION', `${id} has no secret ${SECRETS[part]}: apply the file of its spec again`)
   }
-  return { userData: read('userData') ?? '', networkConfig: read('networkConfig') }
+  return { userData: read('userData') ?? '', networkConfig: read('networkConfig') || undefined }
+}
+
+/**
+ * Gives the data of a change the parts that it leaves out, unless it is complete.
+ *
+ * @param isWaiting - Whether other data waits for the next start.
+ * @throws `ERR_MACHINE_DEFINITION`
+ */
+export async function withKeptParts(files: MachineFiles, change: Change, isWaiting: boolean): Promise<Change['cloudInit']> {
+  const { cloudInit, isComplete } = change
+  const { networkConfig, userData } = cloudInit ?? {}
+  if (cloudInit === undefined || isComplete || !hasSeed(files) || (networkConfig !== undefined && userData !== undefined)) return cloudInit
+  const waiting = isWaiting ? await readWaitingSeed(files) : undefined
+  const kept = waiting ?? (await readSeed(files))
+  if (kept === undefined || (kept !== waiting && !(await holdsSeed(files, kept))))
+    throw machineError(
+      'ERR_MACHINE_DEFINITION',
+      'the drive for cloud-init no longer has the data that it was given: give both the user data and the network configuration, which may be empty',
+    )
+  const { cloudInit: whole } = parseChange({
+    cloudInit: { userData: userData ?? kept.userData, networkConfig: networkConfig ?? kept.networkConfig },
+  })
+  return whole
 }
 
 /** Whether the drive holds this data. It is then left alone, since cloud-init runs again on a new one. */
@@ -61,10 +84,14 @@ export async function holdsSeed(files: MachineFiles, data: SeedData): Promise<bo
 
 /** The data on the drive, unless it has a network configuration of its user's. */
 export async function readDefaultSeed(files: MachineFiles): Promise<SeedData | undefined> {
+  const data = await readSeed(files)
+  return data?.networkConfig === undefined ? data : undefined
+}
+
+async function readSeed(files: MachineFiles): Promise<SeedData | undefined> {
   const volume = await readDisk(files, 0, WAITING_AT, 'cloud-init')
-  const [userData, networkConfig] = ['user-data', 'network-config'].map((name) => fileOfVolume(volume, name)?.toString())
-  const isDefault = userData !== undefined && (networkConfig ?? FORMER_NETWORK_CONFIG) === FORMER_NETWORK_CONFIG
-  return isDefault ? { userData, networkConfig: undefined } : undefined
+  const [userData, stored] = ['user-data', 'network-config'].map((name) => fileOfVolume(volume, name)?.toString())
+  return userData === undefined ? undefined : { userData, networkConfig: stored === FORMER_NETWORK_CONFIG ? undefined : stored }
 }
 
 /** @param keepsWaiting - Leaves the data that waits in place, so that a start which is cut finds it again. */

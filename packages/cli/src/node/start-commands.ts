@@ -26,7 +26,7 @@ import { addImageFlags, nameOfImage, readImageFlags } from '../machines/image-fl
 import { addMachineFlags, type MachineFlags, readMachineFlags } from '../machines/machine-flags.js'
 import { explainOldNode, reachForStart } from '../machines/reach-machine.js'
 import { startImage, uploadImage } from '../machines/start-image.js'
-import { defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
+import { BUNDLED, defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
@@ -84,7 +84,12 @@ export function addStartCommands(program: Command): void {
       const source = image === undefined ? words[0] : undefined
       if ([source, machine, image].filter((what) => what !== undefined).length !== 1)
         throw usageError('name either a program, or a machine with --machine, or an image with --image')
-      if (source !== undefined && isOnlyName(source, flags) && (await startStopped(source, flags, output))) return
+      const isName = source !== undefined && isOnlyName(source, flags)
+      if (isName && on === undefined && (await startStopped(source, flags, output))) return
+      if (isName && on !== undefined && !BUNDLED.some((one) => one === source))
+        throw usageError(
+          `${source} is no file and no bundled program. A stopped workload starts where its state is: run "dwcp start ${source}" without --on, and move it with "dwcp migrate ${source} --to ${on}"`,
+        )
       if (Object.keys(expectedIn(flags)).length > 0)
         throw usageError('--uid and --expected-node go only with the name of a stopped workload')
       if (shards && source === undefined) throw usageError('--shards is for classes')
@@ -180,7 +185,7 @@ export function addStartCommands(program: Command): void {
 
 /** Whether a word can be the name of a workload: it is no file, and no flag describes a new workload. */
 function isOnlyName(word: string, flags: StartFlags): boolean {
-  const { demand, domain, durable, env, envFile, envFrom, id, nodeLabels, on, shards } = flags
-  const isNew = [demand, domain, durable, env, envFile, envFrom, id, nodeLabels, on, shards].flat().some((flag) => flag !== undefined)
+  const { demand, domain, durable, env, envFile, envFrom, id, nodeLabels, shards } = flags
+  const isNew = [demand, domain, durable, env, envFile, envFrom, id, nodeLabels, shards].flat().some((flag) => flag !== undefined)
   return !isNew && !isClassFile(word) && !word.endsWith('.wasm') && statSync(word, { throwIfNoEntry: false })?.isFile() !== true
 }

@@ -62,7 +62,8 @@ interface Transfer {
 /** Why a transfer has not been made. */
 interface Obstacle {
   readonly transfer: Transfer
-  readonly reason: string
+  /** Undefined while the machine may just have moved on, of which this node would hear soon. */
+  readonly reason: string | undefined
   /** Whether it lasts until an operator acts. */
   readonly isProblem: boolean
   readonly failures: number
@@ -75,6 +76,8 @@ const PAUSE_MS = { follow: 1000, files: 15_000 } as const
 const BACKOFF_MS = { first: 2000, most: 300_000 } as const
 /** A transfer that has failed so often is a problem, whatever the cause. */
 const FAILURES_MAX = 5
+/** So often a transfer fails without a word if its machine is no longer where it was to go. */
+const QUIET_FAILURES = 2
 /** How long both nodes have a snapshot, so that an order which has just asked them for it still finds it. */
 const OVERLAP_MS = 1000
 /** How long a drain waits to hear that the target of a move has the disks. */
@@ -268,7 +271,7 @@ export class SnapshotCustody {
       await sleep(clock, OVERLAP_MS, signal)
       return kept
     }
-    const fail = (failed: Transfer, reason: string, isProblem: boolean): void => {
+    const fail = (failed: Transfer, reason: string | undefined, isProblem: boolean): void => {
       const retryAtMs = clock.monotonicMs() + Math.min(BACKOFF_MS.first * 2 ** failures, BACKOFF_MS.most)
       this.#note({ transfer: failed, reason, isProblem, failures: failures + 1, retryAtMs })
     }
@@ -280,7 +283,9 @@ export class SnapshotCustody {
       if (left.size < names.length) logger.info({ workload, to }, 'snapshots have followed their machine')
     } catch (error) {
       closing.throwIfAborted()
-      fail(transfer, `${to} has not taken them: ${messageOf(error)}`, isDwcpError(error, 'ERR_MACHINE_NO_ROOM') || failures >= FAILURES_MAX)
+      const hasMovedOn = isDwcpError(error, 'ERR_MACHINE_STATE') || (isDwcpError(error) && error.details['reason'] === 'moved')
+      const reason = hasMovedOn && failures < QUIET_FAILURES ? undefined : `${to} has not taken them: ${messageOf(error)}`
+      fail(transfer, reason, isDwcpError(error, 'ERR_MACHINE_NO_ROOM') || failures >= FAILURES_MAX)
     }
     await this.look()
   }
@@ -289,7 +294,7 @@ export class SnapshotCustody {
     const { isProblem, reason, transfer } = obstacle
     const { workload } = transfer
     // A problem is logged as that.
-    if (!isProblem && this.#obstacles.get(workload)?.reason !== reason)
+    if (!isProblem && reason !== undefined && this.#obstacles.get(workload)?.reason !== reason)
       this.#parts.logger.warn({ workload, reason }, 'snapshots stay on this node for now, although their machine has left')
     this.#obstacles.set(workload, obstacle)
   }

@@ -392,7 +392,10 @@ export class MachineTarget implements HostingTarget {
       return await result
     } catch (cause) {
       const error = namingFullDisk(cause, record.id, this.#site.directory)
-      if (this.#connections.signal.aborted || (isDwcpError(error) && error.code !== 'ERR_MACHINE_QEMU')) throw error
+      const isGivenUp = this.#connections.signal.aborted
+      if (isDwcpError(error) && (isGivenUp || error.code !== 'ERR_MACHINE_QEMU')) throw error
+      // The errors of the sockets that were closed for this do not say why.
+      if (isGivenUp) throw machineError('ERR_MACHINE_STATE', `the target has given up the arrival of ${record.id}, as when it shuts down`, error)
       await sleep(LAST_WORDS_MS, undefined, { signal: qemu.qmp.closed }).catch(() => undefined)
       throw machineError(
         'ERR_MACHINE_QEMU',

@@ -154,6 +154,15 @@ test('a machine that has not joined in ten minutes is destroyed, and the pool pa
   expect([world.machines.length, world.note('backoffs/burst')]).toEqual([2, expect.objectContaining({ failures: 2 })])
 })
 
+test('machines that were ordered together cause one pause', async () => {
+  const world = new World()
+  world.faults.refuse = 1
+  world.apply(pool({ machines: pool().machines.slice(1) }), ...['u', 'v', 'w'].map((name) => workload(name, 2)))
+  await world.run(3 * MINUTE_MS)
+  expect(world.decisions.filter((one) => one === 'give up')).toHaveLength(3)
+  expect(world.note('backoffs/burst')).toMatchObject({ failures: 1 })
+})
+
 test('after three refusals it turns to another pool, and tells the error without the token', async () => {
   const world = new World()
   world.faults.refuse = 1

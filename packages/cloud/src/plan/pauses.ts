@@ -1,6 +1,6 @@
 import { ageMsOf } from '@dwcp/base'
 import type { PoolMachine } from '@dwcp/control'
-import type { Backoff } from './records.js'
+import type { Backoff, Order } from './records.js'
 
 type Pause = Pick<Backoff, 'failures' | 'untilMs'>
 
@@ -22,10 +22,12 @@ export function pauseOf(backoff: Backoff | undefined, machine: PoolMachine, nowM
 /** The pauses of a pool after one of its machines has come, or has been given up. */
 export function nextBackoff(
   former: Backoff | undefined,
-  { hasCome, machine, revision }: { readonly hasCome: boolean; readonly machine: PoolMachine; readonly revision: number },
+  { hasCome, order: { machine, sinceMs }, revision }: { readonly hasCome: boolean; readonly order: Order; readonly revision: number },
   nowMs: number,
 ): Backoff {
-  const failures = pauseOf(former, machine, nowMs).failures + 1
-  const pause = hasCome ? NO_PAUSE : { failures, untilMs: nowMs + Math.min(FIRST_PAUSE_MS * 2 ** (failures - 1), MAX_PAUSE_MS) }
+  const { failures, untilMs } = pauseOf(former, machine, nowMs)
+  const longer = { failures: failures + 1, untilMs: nowMs + Math.min(FIRST_PAUSE_MS * 2 ** failures, MAX_PAUSE_MS) }
+  // Machines that were ordered before the last pause have met the shortage that has caused it.
+  const pause = hasCome ? NO_PAUSE : sinceMs < untilMs ? { failures, untilMs } : longer
   return { revision, ...pause, types: { ...former?.types, [keyOf(machine)]: pause } }
 }

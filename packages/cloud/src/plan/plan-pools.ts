@@ -283,7 +283,7 @@ class PoolPlanner {
 
   #change(action: PoolAction['action'], name: string, order: Order, state: Order['state'], why: string): void {
     const { revision = 0 } = this.#pools.get(order.pool) ?? {}
-    const backoff = nextBackoff(this.#backoffOf(order.pool), { revision, machine: order.machine, hasCome: action === 'join' }, this.#nowMs)
+    const backoff = nextBackoff(this.#backoffOf(order.pool), { revision, order, hasCome: action === 'join' }, this.#nowMs)
     this.#act(action, name, { ...order, state, sinceMs: this.#nowMs }, why, {
       node: { ...this.#nodeSpecs.get(name), kind: 'node', name, drain: state !== 'joined' },
       ...(order.state === 'ordered' && { backoff }),

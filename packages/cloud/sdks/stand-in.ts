@@ -10,7 +10,7 @@ import { writeUserData } from '../src/providers/cloud-init.ts'
 export const { signal } = new AbortController()
 
 export function orderOf(type: string): (name: string) => MachineOrder {
-  const userData = writeUserData({ join: ['dwcp-join-1.made-up', '127.0.0.1:7400'], node: ['--group', '-'] })
+  const userData = writeUserData({ token: 'dwcp-join-1.made-up', address: '127.0.0.1:7400', name: 'host', node: ['--group', '-'] })
   return (name) => ({ name, type, isSpot: false, userData })
 }
 

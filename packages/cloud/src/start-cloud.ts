@@ -156,10 +156,7 @@ function openRenter(
       const lifetimeMs = Math.min(JOIN_MS, Math.max(1000, order.sinceMs + JOIN_MS - clock.nowMs()))
       const { token } = await trust.invite({ nodeId: name, domain: 'trusted', lifetimeMs })
       const address = writeAddress(node.fleet.nodes().find(({ isSelf }) => isSelf)?.address ?? node.address)
-      return writeUserData({
-        join: [token, address, '--node-id', name, ...security],
-        node: [...flagsOf(node, order), ...security, ...nodeFlags],
-      })
+      return writeUserData({ token, address, name, node: [...flagsOf(node, order), ...security, ...nodeFlags] })
     },
     async revoke(name) {
       using trust = await openTrustStore(identity)
@@ -174,7 +171,7 @@ function openRenter(
 
 function flagsOf(node: DwcpNode, { labels, machine }: Order): readonly string[] {
   const { members } = node.group.status()
-  const lasting = node.fleet.nodes().filter((one) => (one.isSelf || members.incoming.includes(one.id)) && !(POOL_LABEL in one.labels))
+  const lasting = node.fleet.nodes().filter((one) => !one.isSelf && members.incoming.includes(one.id) && !(POOL_LABEL in one.labels))
   const pairs = Object.entries(labels).map((pair) => pair.join('='))
   return [
     ...['--group', '-'],

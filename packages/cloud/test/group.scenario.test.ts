@@ -68,7 +68,7 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
     list: async () => [...members.keys()].slice(1).map((name) => ({ id: name, name })),
     async create({ name, userData }) {
       const boot = readUserData(userData)
-      const [token = '', address = ''] = boot.join
+      const { address, token } = boot
       const labels = Object.fromEntries((boot.node.at(boot.node.indexOf('--labels') + 1) ?? '').split(',').map((pair) => pair.split('=')))
       boots.push(boot)
       await joinCluster(join(home, name), token, address, { nodeId: name })

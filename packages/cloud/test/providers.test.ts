@@ -12,7 +12,7 @@ import { writeUserData } from '../src/providers/cloud-init.ts'
 
 const { signal } = new AbortController()
 const order = (name: string): MachineOrder => {
-  const userData = writeUserData({ join: ['secret', '127.0.0.1:7400', '--node-id', name], node: ['--labels', "it's=$HOME"] })
+  const userData = writeUserData({ token: 'secret', address: '127.0.0.1:7400', name, node: ['--labels', "it's=$HOME"] })
   return { name, type: 'small', isSpot: false, userData }
 }
 const failure = (fields: object): Error => Object.assign(new Error('refused'), fields)
@@ -129,14 +129,15 @@ test('a repeated order of which EC2 says that it differs gives the instance of t
   expect(await awsProvider(client, { cluster: 'lab' }).create(order('m-1'), signal)).toEqual({ id: 'i-1', name: 'm-1' })
 })
 
-test('a machine tries to join until that works, and no shell interprets its words', () => {
+test('a machine has "dwcp service" make its user and its unit and join, until that works, and no shell interprets its words', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-cloud-init-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   writeFileSync(join(folder, 'sleep'), '#!/bin/sh\n', { mode: 0o755 })
-  writeFileSync(join(folder, 'runuser'), '#!/bin/sh\necho "$@" >> calls; [ "$(wc -l < calls)" = 3 ]\n', { mode: 0o755 })
-  const [command, ...words] = JSON.parse(writeUserData({ join: ['$(id); x'], node: [] }).replace(/^#.*/, '')).runcmd[0]
+  writeFileSync(join(folder, 'dwcp'), '#!/bin/sh\necho "$@" >> calls; [ "$(wc -l < calls)" = 3 ]\n', { mode: 0o755 })
+  const data = writeUserData({ token: 'secret', address: 'a:1', name: 'b', node: ['$(id); x'] })
+  const [command, ...words] = JSON.parse(data.replace(/^#.*/, '').replace('/usr/local/bin/', '')).runcmd[0]
   execFileSync(command, words, { cwd: folder, env: { PATH: `${folder}:${process.env['PATH']}` } })
-  expect(readFileSync(join(folder, 'calls'), 'utf8').match(/trust join .* \$\(id\); x$/gm)).toHaveLength(3)
+  expect(readFileSync(join(folder, 'calls'), 'utf8').match(/^service --token secret --node-id b --join a:1 \$\(id\); x$/gm)).toHaveLength(3)
 })
 
 /** In the place of `dwcp` stands a script that prints its words. The demo runs the real one. */

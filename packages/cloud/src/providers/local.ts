@@ -43,11 +43,12 @@ export function localProvider(options: LocalOptions): MachineProvider {
       signal.throwIfAborted()
       if (isOn(name)) return { id: name, name }
       const boot = readUserData(userData)
-      const [token = '', address = '', ...naming] = boot.join
+      const { address, token } = boot
+      const security = boot.node.flatMap((word, at) => (word === '--post-quantum' ? boot.node.slice(at, at + 2) : []))
       const home = join(directory, name)
-      const joins = quoted([...command, 'trust', 'join', '-', address, ...naming, '--identity', 'identity'])
+      const joins = quoted([...command, 'trust', 'join', '-', address, '--node-id', boot.name, ...security, '--identity', 'identity'])
       const own = ['--identity', 'identity', '--dir', home, '--drain-timeout', '0s', '--listen', address.replace(/\d+$/, '0')]
-      const runs = quoted([...command, 'node', ...boot.node, ...own])
+      const runs = quoted([...command, 'node', '--join', address, ...boot.node, ...own])
       // The shell ends its own group of processes, so no process id is stored that another program may have later.
       const script = `(${joins} <token && exec ${runs}) >log 2>&1 &
         trap '' TERM; while [ -e ${power} ]; do sleep 0.2; done; kill 0; wait; rm -rf ${quoted([home])}`

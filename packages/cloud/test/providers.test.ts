@@ -129,6 +129,30 @@ test('a repeated order of which EC2 says that it differs gives the instance of t
   expect(await awsProvider(client, { cluster: 'lab' }).create(order('m-1'), signal)).toEqual({ id: 'i-1', name: 'm-1' })
 })
 
+test('EC2 says why it has ended an instance at once', async () => {
+  const ended = { Reservations: [{ Instances: [{ StateReason: { Message: 'Client.InvalidKMSKey.InvalidState' } }] }] }
+  const client = {
+    describeInstances: call((input: object) => (JSON.stringify(input).includes('terminated') ? ended : {})),
+    runInstances: () => Promise.reject(failure({ name: 'IdempotentParameterMismatch' })),
+    terminateInstances: call(() => ({})),
+  }
+  await expect(awsProvider(client, { cluster: 'lab' }).create(order('one'), signal)).rejects.toThrow('has ended it: Client.InvalidKMSKey')
+})
+
+test('launches keep to the rate of EC2, and one that is throttled all the same is repeated', async () => {
+  const startedMs = performance.now()
+  const timesMs: number[] = []
+  const runInstances = call(() => {
+    if (timesMs.push(performance.now() - startedMs) === 1) throw failure({ name: 'RequestLimitExceeded' })
+    return { Instances: [{ InstanceId: 'i-1' }] }
+  })
+  const client = { describeInstances: call(() => ({})), runInstances, terminateInstances: call(() => ({})) }
+  const provider = awsProvider(client, { cluster: 'lab' })
+  await Promise.all(Array.from({ length: 7 }, (_, index) => provider.create(order(`host-${index}`), signal)))
+  expect(timesMs).toHaveLength(8)
+  for (const [index, timeMs] of timesMs.entries()) expect(timeMs).toBeGreaterThan((index - 4) * 500 - 50)
+})
+
 test('a machine has "dwcp service" make its user and its unit and join, until that works, and no shell interprets its words', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-cloud-init-'))
   onTestFinished(() => rm(folder, { recursive: true }))

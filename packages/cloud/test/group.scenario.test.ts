@@ -96,7 +96,7 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   expect(node.group.status().members).toMatchObject({ incoming: ['a'], learners: expect.toSatisfy((all: string[]) => all.length === 2) })
   await node.request('x', kv.put('key', Buffer.from('kept')))
   await eventually(async () => expect((await cost()).pools).toMatchObject([{ name: 'burst', usdPerHour: 0.06 }]))
-  const [token = '', address = '', , name = ''] = boots[0]?.join ?? []
+  const { address = '', name = '', token = '' } = boots[0] ?? {}
   await expect(joinCluster(join(home, 'again'), token, address, { nodeId: name })).rejects.toThrow(/used/)
   const stored = (await (await control.store).range({ prefix: 'dwcp/' })).entries.map(({ value }) => Buffer.from(value).toString()).join()
   expect([stored.includes(name), stored.includes(token)]).toEqual([true, false])

@@ -183,7 +183,7 @@ test('a local machine joins with the token on its input, runs its node with the 
   await vi.waitFor(() => expect(log()).toMatch(/process \d+\n/), { timeout: 20_000 })
   const [joins, token, runs, pid] = log().split('\n')
   expect([joins, token]).toEqual(['trust join - 127.0.0.1:7400 --node-id m-1 --identity identity', 'secret'])
-  expect(runs).toMatch(/^node --labels it's=\$HOME --identity identity .* --listen 127.0.0.1:0$/)
+  expect(runs).toMatch(/^node --join 127.0.0.1:7400 --labels it's=\$HOME --identity identity .* --listen 127.0.0.1:0$/)
   await provider.destroy('m-1', signal)
   expect(() => process.kill(Number(pid?.split(' ')[1]), 0)).toThrow('ESRCH')
 })

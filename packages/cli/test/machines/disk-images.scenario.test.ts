@@ -188,5 +188,6 @@ test.runIf(hasQemu)('exported disks boot under plain QEMU, and begin the machine
   expect(read('a', 'disk-data', 'copy').replaceAll('\0', '')).toBe('rows'.repeat(128))
   await expect(apply({ data: 'data.raw' })).rejects.toThrow('diskImages')
   await on('a', 'stop', 'copy', '--timeout', '0s')
+  await expect(on('a', 'start', 'copy', '--on', 'a')).rejects.toThrow('A stopped workload starts where its state is')
   await on('a', 'start', 'copy')
 })

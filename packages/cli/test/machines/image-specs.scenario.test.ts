@@ -76,7 +76,7 @@ test.runIf(canBoot && IS_WHOLE)(
     const worse = await apply('two', { env: { WORD: '-bad' }, memory: '192MiB' }, ...WAITING)
     expect(worse).toMatchObject({ status: 1, stderr: expect.stringContaining('rolled back') })
     await expect.poll(runs, WAIT).toBe('one two-x bad two-x two-bad two-x')
-    expect(await seen()).toMatchObject({ demand: { memoryBytes: (256 << 20) + 8192 } })
+    expect(await seen()).toMatchObject({ demand: { memoryBytes: 256 << 20 } })
 
     await expect.poll(seen, WAIT).toMatchObject({ status: 'running' })
     const { node: owner } = await seen()

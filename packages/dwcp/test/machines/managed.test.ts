@@ -1,4 +1,6 @@
 // The handles of machines and snapshots, on a machine that only halts.
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Machine } from '@dwcp/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { manage } from '../../src/manage.ts'
@@ -10,12 +12,13 @@ test('a machine is made from an image, and its handle takes each order', {
 }, async () => {
   const warn = vi.spyOn(process, 'emitWarning')
   onTestFinished(() => warn.mockRestore())
-  const { node } = await openSite('a', { node: { group: { members: ['a'] } } })
+  const { definitions, node } = await openSite('a', { node: { group: { members: ['a'] } } })
   await using fleet = manage(node)
   const bytes = Buffer.alloc(3 << 20)
   bytes.write('faf4', 'hex')
   bytes.write('55aa', 510, 'hex')
-  const vm = await fleet.machines.create({ name: 'vm', diskImage: new Blob([bytes]), memory: '16MiB', disk: '4MiB', durable: true })
+  const images = { diskImage: new Blob([bytes]), diskImages: { data: bytes } }
+  const vm = await fleet.machines.create({ name: 'vm', ...images, memory: '16MiB', disk: '4MiB', durable: true })
   expect(await vm.info()).toMatchObject({ node: 'a', kind: 'qemu', isOff: false, durable: { keepers: ['a'] } })
   await vm.pause()
   await vm.waitFor('paused')
@@ -26,6 +29,12 @@ test('a machine is made from an image, and its handle takes each order', {
 
   const snapshot = await vm.snapshots.take('then')
   expect((await vm.snapshots.list()).snapshots).toMatchObject([{ name: 'then' }])
+  const { disks } = await vm.exportDisks(join(definitions, 'out'), { from: 'then' })
+  expect(disks.map(({ sizeBytes }) => sizeBytes)).toEqual([4 << 20, 3 << 20, 1440 << 10])
+  const cancel = new AbortController()
+  const cancelled = vm.exportDisks(join(definitions, 'cut'), { signal: cancel.signal, onProgress: () => cancel.abort(new Error('enough')) })
+  await expect(cancelled).rejects.toThrow('enough')
+  expect(existsSync(join(definitions, 'cut'))).toBe(false)
   const copy = await snapshot.clone('copy')
   await copy.end()
   await vm.stop({ timeoutMs: 0 })

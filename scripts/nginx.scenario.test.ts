@@ -269,6 +269,9 @@ describe.runIf(hasNginx).concurrent('through nginx', { timeout: 280_000 }, () =>
     const machine = await admin.machines.create({ name: 'db', diskImage, memory: '32MiB', on: 'c' })
     await machine.waitFor('running')
     expect(await machine.snapshots.take('first')).toMatchObject({ name: 'first' })
+    const [{ path = '' } = {}] = (await machine.exportDisks(join(home, 'exported'))).disks
+    writeFileSync(join(home, 'image'), diskImage)
+    expect(String(spawnSync('qemu-img', ['compare', path, join(home, 'image')]).stdout)).toContain('identical')
     await machine.end()
     // nginx might choose the same member for both steps.
     const [a, , c] = nodes as [DwcpNode, DwcpNode, DwcpNode]

@@ -192,6 +192,16 @@ const CloudInit = v.pipe(
 /** What a spec declares. */
 export type SpecKind = Spec['kind']
 
+const DISK_IMAGES = must('the files of disk images by the names of their disks, such as { data: ./data.qcow2 }')
+const DiskImages = v.pipe(
+  // A record drops these keys without a word.
+  v.custom<Record<string, WorkloadImage | string>>(
+    (given) => isRecord(given) && ['constructor', 'prototype'].every((key) => !Object.hasOwn(given, key)),
+    DISK_IMAGES,
+  ),
+  v.record(v.string(), v.custom<WorkloadImage | string>(isImage, must('the file of a disk image')), DISK_IMAGES),
+)
+
 /** The schema of each kind of spec. */
 export const KINDS: Readonly<Record<SpecKind, v.GenericSchema<unknown, Spec>>> = {
   workload: fields({
@@ -201,12 +211,7 @@ export const KINDS: Readonly<Record<SpecKind, v.GenericSchema<unknown, Spec>>> =
     machine: v.optional(Name),
     image: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file or the folder of an image'))),
     diskImage: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file of a disk image'))),
-    diskImages: v.optional(
-      v.custom<Record<string, WorkloadImage | string>>(
-        (given) => isRecord(given) && !Array.isArray(given) && Object.values(given).every(isImage),
-        must('the files of disk images by the names of their disks, such as { data: ./data.qcow2 }'),
-      ),
-    ),
+    diskImages: v.optional(DiskImages),
     disks: listOf(Option, '"data:100GiB"'),
     firmware: v.optional(oneOf('bios', 'uefi')),
     bridge: v.optional(Bridge),

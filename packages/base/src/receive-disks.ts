@@ -61,7 +61,7 @@ export async function receiveDisks<Result extends SentDisks>(
     }
     const bytes = Buffer.from(data, 'base64')
     hashDiskBytes(file.hash, offset, bytes)
-    for (let at = 0; at < bytes.length; ) at += (await file.handle.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
+    for (let at = 0; at < bytes.length;) at += (await file.handle.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
     writtenBytes += bytes.length
   }
   const placed: string[] = []

@@ -15,7 +15,9 @@ export function withDiskImages<Result>(
   use: (images: DiskImages<WorkloadImage>) => Promise<Result>,
 ): Promise<Result> {
   const next = ([first, ...rest]: readonly (readonly [string, string])[], lent: DiskImages<WorkloadImage>): Promise<Result> =>
-    first === undefined ? use(lent) : read(first[1], (image) => next(rest, { ...lent, diskImages: { ...lent.diskImages, [first[0]]: image } }))
+    first === undefined
+      ? use(lent)
+      : read(first[1], (image) => next(rest, { ...lent, diskImages: { ...lent.diskImages, [first[0]]: image } }))
   const further = Object.entries(diskImages ?? {})
   if (diskImage === undefined) return next(further, { diskImages: {} })
   return read(diskImage, (image) => next(further, { diskImage: image, diskImages: {} }))

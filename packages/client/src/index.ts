@@ -43,7 +43,19 @@ export type { FleetEvent } from './fleet-changes.js'
 export type { FleetClient } from './fleet-client.js'
 export type { FleetProblem, FleetState } from './fleet-state.js'
 export type { AwaitedStatus, WaitOptions } from './follow-fleet.js'
-export type { Created, ExportedDisks, ExportOptions, FleetNode, Machine, MachineOptions, OptionsOf, Program, ProgramOptions, Snapshot, Workload } from './handle-types.js'
+export type {
+  Created,
+  ExportedDisks,
+  ExportOptions,
+  FleetNode,
+  Machine,
+  MachineOptions,
+  OptionsOf,
+  Program,
+  ProgramOptions,
+  Snapshot,
+  Workload,
+} from './handle-types.js'
 export type { FleetJob, FleetJobs, JobHandle, JobOperation } from './jobs.js'
 export type { FleetLock, LockOptions } from './lock.js'
 export type { Operations, PreviewedOperation } from './operations.js'

@@ -11,7 +11,8 @@ export async function warnOfSnapshots({ caller }: ReachedNode): Promise<void> {
   const answer = await caller.call('snapshot.list', { isLocal: true }).catch(() => undefined)
   const all = answer === undefined ? [] : answerWith<Listing>(answer, 'snapshots').snapshots
   for (const { name, problem, workload } of all)
-    if (problem !== undefined) printWarning(`the snapshot ${name} of ${workload} stays on this node, since it is damaged and cannot be restored`)
+    if (problem !== undefined)
+      printWarning(`the snapshot ${name} of ${workload} stays on this node, since it is damaged and cannot be restored`)
   const left = all.filter(({ problem }) => problem === undefined)
   for (const machine of new Set(left.map(({ workload }) => workload))) {
     const why = left.find(({ stays, workload }) => workload === machine && stays !== undefined)?.stays

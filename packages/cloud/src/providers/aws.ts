@@ -6,7 +6,11 @@ import { CLUSTER_TAG, ignoring, type ProviderOptions, tagOf } from './tags.js'
 
 type Maybe<T> = T | undefined
 type Call = { readonly abortSignal: AbortSignal }
-type Instance = { InstanceId?: Maybe<string>; StateReason?: Maybe<{ Message?: Maybe<string> }>; Tags?: Maybe<{ Key?: Maybe<string>; Value?: Maybe<string> }[]> }
+type Instance = {
+  InstanceId?: Maybe<string>
+  StateReason?: Maybe<{ Message?: Maybe<string> }>
+  Tags?: Maybe<{ Key?: Maybe<string>; Value?: Maybe<string> }[]>
+}
 type Reservation = { Instances?: Maybe<Instance[]> }
 type Image = { BlockDeviceMappings?: Maybe<{ DeviceName?: Maybe<string>; Ebs?: Maybe<object> }[]> }
 

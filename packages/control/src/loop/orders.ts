@@ -60,7 +60,8 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   if (back !== undefined) await requireWayBack(parts, { ...order, back, call }, signal)
   else if (action === 'upgrade') await requireHarmless(parts, order, call)
   let answer: unknown
-  if (action === 'start' && spec.diskImage !== undefined) await startInline(parts, { diskImage: spec.diskImage, diskImages: spec.diskImages }, options)
+  if (action === 'start' && spec.diskImage !== undefined)
+    await startInline(parts, { diskImage: spec.diskImage, diskImages: spec.diskImages }, options)
   else if (action === 'start') await node.run(await runnableOf(order), options)
   else if (action === 'upgrade') answer = await upgrade(call, back?.from ?? spec.program, await order.module())
   // A longer pause is better than staying on a node that is too full or about to stop.

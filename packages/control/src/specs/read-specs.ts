@@ -5,8 +5,8 @@ import { decodeText, isDwcpError, type WorkloadImage } from '@dwcp/interface'
 import type { CST } from 'yaml'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
 import { isSealed, SEED_PARTS } from './cloud-init.js'
-import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
 import { withImages } from './image-specs.js'
+import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
 import type { Spec, WorkloadSpec } from './spec.js'
 
 const LIMIT = { maxBytes: 2 ** 20 }

@@ -133,7 +133,8 @@ function neededImages({ contents }: Parts): ReadonlySet<string> {
     const newest = new Set<string>()
     for (const { isNeeded, spec } of contents.revisions({ kind: 'workload', name }).toReversed()) {
       const images = imagesIn(spec).filter((image) => typeof image === 'string' && isDigest(image))
-      if (images.length > 0 && (newest.add(String(images)).size <= IMAGES_MAX || isNeeded)) for (const image of images) needed.add(String(image))
+      if (images.length > 0 && (newest.add(String(images)).size <= IMAGES_MAX || isNeeded))
+        for (const image of images) needed.add(String(image))
     }
   }
   return needed

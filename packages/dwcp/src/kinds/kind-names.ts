@@ -39,10 +39,13 @@ function hasCallsOrDeletions({ allow, isImage, machine, volumes }: Readonly<Reco
 
 /** What came after 3.4.0. That version would take the joined images of a start for one, and cannot boot a machine with such a name. */
 const hasFurtherImages = ({ inline, machine }: Readonly<Record<string, unknown>>): boolean =>
-  (typeof inline === 'object' && inline !== null && 'images' in inline) || (typeof machine === 'string' && /^machine:.*,from-/.test(machine))
+  (typeof inline === 'object' && inline !== null && 'images' in inline) ||
+  (typeof machine === 'string' && /^machine:.*,from-/.test(machine))
 
 /** What a node has to announce that gets the image which these fields of a spec start. */
-export function featureOfOptions(fields: Readonly<Record<string, unknown>> = {}): 'disk-images' | 'image-calls' | 'image-options' | undefined {
+export function featureOfOptions(
+  fields: Readonly<Record<string, unknown>> = {},
+): 'disk-images' | 'image-calls' | 'image-options' | undefined {
   if (hasFurtherImages(fields)) return 'disk-images'
   return hasCallsOrDeletions(fields) ? 'image-calls' : hasLaterOptions(fields) ? 'image-options' : undefined
 }

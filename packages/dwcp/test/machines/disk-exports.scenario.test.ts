@@ -117,7 +117,9 @@ test('each disk can begin from an image, also on another node, and no image repl
   expect(await a.node.run(machine)).toEqual(expect.not.objectContaining({ pending: expect.anything() }))
   await expect(a.node.run({ machine: 'vm', diskImages: { late } })).rejects.toThrow('stop the machine')
   await stop(b)
-  await expect(b.node.run({ machine: 'vm', diskImages: { data: late } })).rejects.toThrow('the disk data of vm was not made from that image')
+  await expect(b.node.run({ machine: 'vm', diskImages: { data: late } })).rejects.toThrow(
+    'the disk data of vm was not made from that image',
+  )
   await b.node.run({ machine: 'vm', diskImages: { data, late } })
   await expectDisk('late', late, 1)
   await expectDisk('data', data, 2)

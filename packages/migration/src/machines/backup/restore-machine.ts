@@ -212,7 +212,11 @@ async function placeFiles(archive: ArchiveReader, folder: string, signal: AbortS
 }
 
 /** The base over which a disk is made. It is that of this node's definition, which may have it at another path. */
-export async function baseFor({ base, name }: ArchivedDisk, files: MachineFiles, definition: MachineDefinition): Promise<string | undefined> {
+export async function baseFor(
+  { base, name }: ArchivedDisk,
+  files: MachineFiles,
+  definition: MachineDefinition,
+): Promise<string | undefined> {
   const defined = definition.disks[files.disksOf(definition).findIndex((path) => basename(path) === name)]
   if (defined === undefined) throw new Error(`${definition.file} does not list the disk ${name}`)
   const path = defined.base

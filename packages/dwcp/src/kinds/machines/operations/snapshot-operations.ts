@@ -35,7 +35,10 @@ import {
 const MAX_SNAPSHOTS = 64
 /** No quota bounds the disks of a tenant, so its snapshots are few. */
 const MAX_SNAPSHOTS_OF_TENANT = 8
-export const SnapshotName: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^\w[\w.-]{0,63}$/, 'it may have up to 64 letters, digits, dots, hyphens and underscores'))
+export const SnapshotName: v.GenericSchema<string> = v.pipe(
+  v.string(),
+  v.regex(/^\w[\w.-]{0,63}$/, 'it may have up to 64 letters, digits, dots, hyphens and underscores'),
+)
 const Chosen = v.object({ workload: Text, name: SnapshotName, on: v.optional(Text) })
 const Notes = v.array(v.string())
 const Listed = v.object({
@@ -328,7 +331,11 @@ async function findExpected(args: v.InferOutput<typeof Chosen>, context: Operati
 }
 
 /** Finds a snapshot that is to be copied. That of an earlier machine of the name must be asked for with `on`. */
-export async function findToCopy(verb: string, args: Parameters<typeof findSnapshot>[0], context: OperationContext): Promise<PlacedSnapshot> {
+export async function findToCopy(
+  verb: string,
+  args: Parameters<typeof findSnapshot>[0],
+  context: OperationContext,
+): Promise<PlacedSnapshot> {
   const { on, workload } = args
   const snapshot = await findExpected(args, context)
   if (!snapshot.isOfFormerDisks || on !== undefined || context.fleet.disks.heardOf(workload).newest.length === 0) return snapshot
@@ -352,7 +359,11 @@ export async function findMachine(workload: WorkloadId, context: OperationContex
 }
 
 /** Keeps a tenant to its own machines. */
-export async function confined<T extends object>(workload: WorkloadId, { role, tenant }: OperationContext, call: () => Promise<T>): Promise<T> {
+export async function confined<T extends object>(
+  workload: WorkloadId,
+  { role, tenant }: OperationContext,
+  call: () => Promise<T>,
+): Promise<T> {
   const result = await callAsTenant(role && tenant, workload, call)
   return (role && tenant) === undefined ? result : withoutPaths(result)
 }

@@ -395,7 +395,8 @@ export class MachineTarget implements HostingTarget {
       const isGivenUp = this.#connections.signal.aborted
       if (isDwcpError(error) && (isGivenUp || error.code !== 'ERR_MACHINE_QEMU')) throw error
       // The errors of the sockets that were closed for this do not say why.
-      if (isGivenUp) throw machineError('ERR_MACHINE_STATE', `the target has given up the arrival of ${record.id}, as when it shuts down`, error)
+      if (isGivenUp)
+        throw machineError('ERR_MACHINE_STATE', `the target has given up the arrival of ${record.id}, as when it shuts down`, error)
       await sleep(LAST_WORDS_MS, undefined, { signal: qemu.qmp.closed }).catch(() => undefined)
       throw machineError(
         'ERR_MACHINE_QEMU',

@@ -37,10 +37,12 @@ export async function receiveDisks<Result extends SentDisks>(
   call: (onEvent: (event: DiskBytes) => Promise<void>) => Promise<Result>,
   onProgress?: (progress: { writtenBytes: number }) => unknown,
 ): Promise<ReceivedDisks<Result>> {
-  const load = globalThis.process?.getBuiltinModule
-  if (load === undefined) throw new DwcpError('ERR_CORE_FILE', 'an export writes files, so it needs Node.js')
-  const [fs, { createHash, randomUUID }, { resolve }] = [load('node:fs/promises'), load('node:crypto'), load('node:path')]
-  const directory = resolve(folder)
+  if (globalThis.process?.getBuiltinModule === undefined)
+    throw new DwcpError('ERR_CORE_FILE', 'an export writes files, so it needs Node.js')
+  const fs = process.getBuiltinModule('node:fs/promises')
+  const { createHash, randomUUID } = process.getBuiltinModule('node:crypto')
+  const paths = process.getBuiltinModule('node:path')
+  const directory = paths.resolve(folder)
   const cannotWrite = (cause: unknown): never => {
     throw new DwcpError('ERR_CORE_FILE', `the disks cannot be written to ${directory}: ${messageOf(cause)}`, { cause })
   }
@@ -54,8 +56,8 @@ export async function receiveDisks<Result extends SentDisks>(
     let file = files.get(name)
     if (file === undefined) {
       if (!NAME.test(name)) throw new Error(`${JSON.stringify(name)} is not the name of a disk`)
-      await requireFree(resolve(directory, name))
-      const part = resolve(directory, `.dwcp-${randomUUID()}.part`)
+      await requireFree(paths.join(directory, name))
+      const part = paths.join(directory, `.dwcp-${randomUUID()}.part`)
       file = { part, handle: await fs.open(part, 'wx', 0o600), hash: createHash('sha256') }
       files.set(name, file)
     }
@@ -90,7 +92,7 @@ export async function receiveDisks<Result extends SentDisks>(
       const file = files.get(name)
       if (file === undefined || file.hash.digest('hex') !== digest) throw damaged()
       await file.handle.sync().catch(cannotWrite)
-      disks.push({ part: file.part, path: resolve(directory, name), sizeBytes, fileBytes: (await file.handle.stat()).size })
+      disks.push({ part: file.part, path: paths.join(directory, name), sizeBytes, fileBytes: (await file.handle.stat()).size })
     }
     // The first disk comes last, so a folder that has it has all.
     for (const { part, path } of disks.toReversed()) await place(part, path).catch(cannotWrite)

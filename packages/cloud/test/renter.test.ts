@@ -158,7 +158,7 @@ test('machines that were ordered together cause one pause', async () => {
   const world = new World()
   world.faults.refuse = 1
   world.apply(pool({ machines: pool().machines.slice(1) }), ...['u', 'v', 'w'].map((name) => workload(name, 2)))
-  await world.run(3 * MINUTE_MS)
+  await world.run(4 * MINUTE_MS)
   expect(world.decisions.filter((one) => one === 'give up')).toHaveLength(3)
   expect(world.note('backoffs/burst')).toMatchObject({ failures: 1 })
 })

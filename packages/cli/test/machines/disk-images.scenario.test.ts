@@ -167,7 +167,7 @@ test.runIf(hasQemu && IS_WHOLE)('an image above 4 GiB arrives whole', LONG, asyn
 })
 
 test.runIf(hasQemu)('exported disks boot under plain QEMU, and begin the machine of a spec', LONG, async () => {
-  const { file, home, image, on, read } = await setUp('a')
+  const { file, home, image, on, read } = await setUp('a', 'b')
   const disks = ['--disk', '4MiB', '--data-disk', `data=${file('data.raw', 'rows'.repeat(128))}`, '--data-disk', 'logs:2MiB']
   await on('a', 'start', '--machine', 'db', '--disk-image', image, '--memory', '32MiB', ...disks)
   const out = join(home, 'out')
@@ -185,7 +185,9 @@ test.runIf(hasQemu)('exported disks boot under plain QEMU, and begin the machine
   const copy = { kind: 'workload', name: 'copy', diskImage: 'out/disk-root.qcow2', memory: '32MiB', disk: '4MiB' }
   const apply = (diskImages: object) => on('a', 'apply', file('copy.json', JSON.stringify({ ...copy, diskImages })), '--wait')
   await apply({ data: 'out/disk-data.qcow2' })
-  expect(read('a', 'disk-data', 'copy').replaceAll('\0', '')).toBe('rows'.repeat(128))
+  const { workloads } = JSON.parse(await on('a', 'fleet', '--json'))
+  const { node } = workloads.find(({ id }: { id: string }) => id === 'copy')
+  expect(read(node, 'disk-data', 'copy').replaceAll('\0', '')).toBe('rows'.repeat(128))
   await expect(apply({ data: 'data.raw' })).rejects.toThrow('diskImages')
   await on('a', 'stop', 'copy', '--timeout', '0s')
   await expect(on('a', 'start', 'copy', '--on', 'a')).rejects.toThrow('A stopped workload starts where its state is')

@@ -103,7 +103,9 @@ test('each disk can begin from an image, also on another node, and no image repl
   // A boot sector that halts.
   diskImage.write('faf4', 'hex')
   diskImage.write('55aa', 510, 'hex')
-  const [data, logs, late] = [randomBytes(2 * MIB), randomBytes(512), randomBytes(1024)]
+  const data = randomBytes(2 * MIB)
+  const logs = randomBytes(512)
+  const late = randomBytes(1024)
   const machine = { machine: 'vm', diskImage, memory: '16MiB', disk: '1MiB', disks: ['logs:3MiB'], diskImages: { data, logs } }
   const expectDisk = async (name: string, content: Buffer, mib: number): Promise<void> =>
     expect((await contentOf(join(b.directory, `disk-${name}.qcow2`))).equals(Buffer.concat([content], mib * MIB))).toBe(true)

@@ -23,7 +23,8 @@ function openFile(name: string) {
 }
 
 withQemu.for([4096, 1440 << 10, 2 ** 30 + 4096])('QEMU finds all pieces in a disk of %i bytes, and no fault', (sizeBytes) => {
-  const [image, raw] = [openFile('image'), openFile('raw')]
+  const image = openFile('image')
+  const raw = openFile('raw')
   ftruncateSync(raw.fd, sizeBytes)
   const layout = new Qcow2Layout(sizeBytes)
   const random = seededRandom(sizeBytes)

@@ -36,7 +36,10 @@ export function addMachineFlags(command: Command): Command {
       '--disk-image <file>',
       'make a machine from this disk image; it takes --memory (default: 1GiB), --cpus, --cpu, --disk, --port and --allow as an image does',
     )
-    .repeated('--data-disk <name:size>', 'a further disk of such a machine; name=file or name:size=file begins from a disk image, and name:delete takes one out; can be repeated')
+    .repeated(
+      '--data-disk <name:size>',
+      'a further disk of such a machine; name=file or name:size=file begins from a disk image, and name:delete takes one out; can be repeated',
+    )
     .option('--bridge <name>', 'put it on the LAN of this bridge, which its nodes must have in --allow-bridge; none takes it off')
     .choice('--firmware <kind>', 'how it boots (default: bios)', ['bios', 'uefi'])
     .option('--cloud-init <file>', 'its user data for cloud-init, such as a #cloud-config')

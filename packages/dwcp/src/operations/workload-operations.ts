@@ -118,7 +118,15 @@ export const WORKLOAD_OPERATIONS: Operations = {
       'Starts a virtual machine from the disk image that was uploaded under `digest`, from a definition that its node has, or where its newest disks are. `digests` names the uploads that further disks begin as. `useDisks` gives those up. One that is on keeps the options for its next start.',
     ...DEPLOY,
     tenants: 'confined',
-    audited: ['machine', 'id', 'on', 'domain', 'digest', 'digests', ...Object.keys(MachineOptions.entries).filter((name) => name !== 'cloudInit')],
+    audited: [
+      'machine',
+      'id',
+      'on',
+      'domain',
+      'digest',
+      'digests',
+      ...Object.keys(MachineOptions.entries).filter((name) => name !== 'cloudInit'),
+    ],
     newArguments: ['durable', 'useDisks', 'digest', 'digests', ...Object.keys(MachineOptions.entries)],
     args: v.object({
       machine: Text,
@@ -136,7 +144,11 @@ export const WORKLOAD_OPERATIONS: Operations = {
     ) {
       const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, bridge, firmware, cloudInit })
       // They choose the ports of the host and the size of the machine.
-      if (context.role !== undefined && context.tenant !== undefined && (digest !== undefined || digests.length > 0 || Object.keys(changes).length > 0))
+      if (
+        context.role !== undefined &&
+        context.tenant !== undefined &&
+        (digest !== undefined || digests.length > 0 || Object.keys(changes).length > 0)
+      )
         throw new DwcpError('ERR_CORE_DENIED', 'a tenant can only start its declared machines, as they are declared')
       const start = {
         machine,

@@ -5,7 +5,7 @@
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run': ['env', 'upload'],
   'run-durable': ['env', 'upload'],
-  'run-machine': ['durable', 'useDisks', 'digest', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'bridge', 'firmware', 'cloudInit'],
+  'run-machine': ['durable', 'useDisks', 'digest', 'digests', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'bridge', 'firmware', 'cloudInit'],
   'migrate': ['prepare', 'key', 'uid', 'expectedNode'],
   'prefetch': ['uid', 'expectedNode'],
   'drain': ['node', 'prepare', 'key'],
@@ -38,6 +38,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'snapshot.restore': ['key', 'dryRun', 'uid', 'expectedNode'],
   'snapshot.delete': ['dryRun', 'uid', 'expectedNode'],
   'snapshot.clone': ['key', 'uid', 'expectedNode'],
+  'export-disks': ['uid', 'expectedNode'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],
   'group.recover': ['dryRun'],

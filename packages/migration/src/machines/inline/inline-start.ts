@@ -155,7 +155,7 @@ export class InlineStart implements AsyncDisposable {
     const { bridge } = this.#options
     const root = this.#files.disk(0, { name: ROOT })
     // An image that was exported from a machine has the machine id of that, and so would take its DHCP lease.
-    const isCopy = this.#image !== undefined && bridge !== undefined && (await holdsMetaData([root], 'dwcp-data'))
+    const isCopy = this.#images.has(ROOT) && bridge !== undefined && (await holdsMetaData([root], 'dwcp-data'))
     const machine = { id: this.#spec.id, bridge, isCopy }
     if (this.#seed !== undefined) await writeSeed(this.#files, qemu, machine, this.#seed, this.#change.cloudInit === undefined)
   }

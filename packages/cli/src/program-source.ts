@@ -1,5 +1,5 @@
 import { basename, extname, resolve } from 'node:path'
-import { messageOf, readFileLimited } from '@dwcp/base'
+import { cacheFolder, messageOf, readFileLimited } from '@dwcp/base'
 import type { loadWorkload as load } from '@dwcp/core/samples'
 import { isApi } from './control/control-socket.js'
 import { usageError } from './errors.js'
@@ -12,6 +12,9 @@ export const BUNDLED: readonly BundledProgram[] = ['hash-chain', 'kv', 'simulati
 
 /** The largest module that the node of a command runs. */
 const MAX_MODULE_BYTES = 64 << 20
+
+/** Where the command keeps the modules that it has built. */
+export const buildsFolder = (): string => cacheFolder('builds')
 
 /** The name of a program's workload, unless its user gives one. */
 export const defaultName = (source: string): string => basename(source, extname(source))
@@ -35,7 +38,7 @@ export async function loadProgram(source: string): Promise<{ readonly module: Ui
   }
   if (isClassFile(source)) {
     const { buildProgram } = await import('@dwcp/program')
-    const module = await buildProgram(source, { onWarning: (text) => printNotice(`warning: ${text}`) })
+    const module = await buildProgram(source, { cacheFolder: buildsFolder(), onWarning: (text) => printNotice(`warning: ${text}`) })
     if (module.length > MAX_MODULE_BYTES)
       throw usageError(`${source} builds to a module of ${module.length} bytes; ${MAX_MODULE_BYTES} are allowed`)
     return { module, name: defaultName(source) }

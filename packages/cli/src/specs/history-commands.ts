@@ -4,6 +4,7 @@ import type { DryRunFlags } from '../control/dry-run.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
 import { cliError } from '../errors.js'
 import { pullImage } from '../machines/pull-image.js'
+import { buildsFolder } from '../program-source.js'
 import { formatTable } from '../table.js'
 import { wholeNumber } from '../units.js'
 import { addControlFlags, withControl } from './reach-control.js'
@@ -48,7 +49,7 @@ export function addHistoryCommands(program: Command): void {
 }
 
 async function diff(file: string, flags: DirectoryFlags & { readonly check?: boolean }): Promise<void> {
-  const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage })
+  const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage, cacheFolder: buildsFolder() })
   await withControl(flags, async (control, output) => {
     const changes = await control.diff(specs)
     const differing = changes.filter(({ change }) => change !== 'unchanged')

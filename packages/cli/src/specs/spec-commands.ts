@@ -7,6 +7,7 @@ import { firstOfEach, moreLines, tallyText } from '../large-lists.js'
 import { pullImage } from '../machines/pull-image.js'
 import { uploadNotices } from '../machines/start-image.js'
 import type { Output } from '../output.js'
+import { buildsFolder } from '../program-source.js'
 import { formatTable } from '../table.js'
 import { addDeleteCommand } from './delete-command.js'
 import { addHistoryCommands } from './history-commands.js'
@@ -72,7 +73,7 @@ export function addSpecCommands(program: Command): void {
 
 async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolean; readonly retry?: boolean }): Promise<void> {
   const { dryRun = false, retry } = flags
-  const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage })
+  const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage, cacheFolder: buildsFolder() })
   await withControl(flags, async (control, output) => {
     await followChanges(control, await control.apply(specs, { dryRun, retry, onUpload: uploadNotices() }), flags, output)
   })

@@ -23,11 +23,12 @@ const HINTS: Readonly<Record<string, string>> = {
  * images opened, with paths relative to the file. Each document of the file is one spec or a list of them.
  *
  * @param options - `pull` gets each image that begins with `docker://`. By default it is `pullImage` of `@dwcp/core/machines`.
+ * `cacheFolder` is the option of `buildProgram`.
  * @throws `ERR_CONTROL_SPEC` with the file and line of each mistake.
  */
 export async function readSpecs(
   file: string,
-  options: { readonly pull?: (source: string) => Promise<WorkloadImage> } = {},
+  options: { readonly pull?: (source: string) => Promise<WorkloadImage>; readonly cacheFolder?: string } = {},
 ): Promise<readonly Spec[]> {
   checkString('file', file)
   const name = file === '-' ? 'stdin' : file
@@ -66,7 +67,7 @@ export async function readSpecs(
     }
     const source = spec.program
     try {
-      const program = modules.get(source) ?? (await load(resolve(dirname(file), source)))
+      const program = modules.get(source) ?? (await load(resolve(dirname(file), source), options.cacheFolder))
       modules.set(source, program)
       specs.push({ ...spec, program })
     } catch (error) {
@@ -98,10 +99,10 @@ async function openMachine(spec: WorkloadSpec, folder: string, placeOf: (...path
   )
 }
 
-async function load(path: string): Promise<Uint8Array> {
+async function load(path: string, cacheFolder: string | undefined): Promise<Uint8Array> {
   await access(path)
   const builder = path.endsWith('.wasm') ? undefined : await import('@dwcp/program')
-  if (builder?.isProgramSource(path)) return builder.buildProgram(path)
+  if (builder?.isProgramSource(path)) return builder.buildProgram(path, { cacheFolder })
   return requireModule(await readFileLimited(path, { maxBytes: PROGRAM_BYTES_MAX }), path)
 }
 

@@ -3,7 +3,8 @@ import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { checkInteger, checkObject, checkSignal, checkString, packageFolder } from '@dwcp/base'
 import { ProgramError } from '../messages/program-error.js'
-import { bundle } from './bundle.js'
+import { cached } from './build-cache.js'
+import { type Bundle, bundle } from './bundle.js'
 import { withDeclarations } from './declarations.js'
 import { entryDigestOf } from './entry-digest.js'
 import { withEnvIfUsed } from './env-use.js'
@@ -33,7 +34,27 @@ export interface BuildOptions {
   readonly onWarning?: ((warning: string) => void) | undefined
   /** Hears the path of each file just before it is read, also in a build that fails. A watcher builds again when one of them changes. */
   readonly onFile?: ((path: string) => void) | undefined
+  /**
+   * A folder in which built modules are kept, up to 256 MiB. One is used again only if the content of all files, the options and the builder
+   * are the same, and no other user can have written it. Windows keeps none.
+   *
+   * @defaultValue each call builds
+   */
+  readonly cacheFolder?: string | undefined
   readonly signal?: AbortSignal | undefined
+}
+
+/** All that a module is made from. */
+interface Ingredients {
+  readonly name: string
+  readonly bundled: Bundle
+  readonly code: string
+  readonly importsEnv: boolean
+  readonly parts: readonly string[]
+  readonly scripts: readonly string[]
+  readonly engine: Uint8Array
+  readonly maxHeapBytes: number
+  readonly maxSteps: number
 }
 
 /** Whether a file's name is that of source code, which {@link buildProgram} takes, and not that of a module. @public */
@@ -57,9 +78,10 @@ export function isProgramSource(file: string): boolean {
 export async function buildProgram(file: string | URL, options: BuildOptions = {}): Promise<Uint8Array> {
   if (!(file instanceof URL)) checkString('file', file)
   checkObject('options', options)
-  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, signal, onWarning = emitWarning, onFile = () => {} } = options
+  const { maxHeapBytes = 256 << 20, maxSteps = 50_000_000, cacheFolder, signal, onWarning = emitWarning, onFile = () => {} } = options
   checkInteger('maxHeapBytes', maxHeapBytes, { min: 16 << 20, max: 2 ** 31 })
   checkInteger('maxSteps', maxSteps, { min: 100_000 })
+  if (cacheFolder !== undefined) checkString('cacheFolder', cacheFolder)
   checkSignal(signal)
   if (typeof onWarning !== 'function') throw new TypeError('"onWarning" must be a function')
   if (typeof onFile !== 'function') throw new TypeError('"onFile" must be a function')
@@ -68,21 +90,22 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   if (!(await stat(path).catch(() => undefined))?.isFile()) throw new ProgramError('ERR_PROGRAM_BUILD', `there is no file ${path}`)
   if (!isProgramSource(path)) throw new ProgramError('ERR_PROGRAM_BUILD', `${basename(path)} is no source; its name must end in .ts or .js`)
   const bundled = await bundle(path, onFile)
-  const { map, source, warnings } = bundled
   const { code, importsEnv } = withEnvIfUsed(bundled.code)
-  for (const warning of warnings) onWarning(warning)
+  for (const warning of bundled.warnings) onWarning(warning)
   const parts = partsFor(code)
   const scripts = await Promise.all(['runtime', ...parts].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
+  const ingredients = { name: basename(path), bundled, code, importsEnv, parts, scripts, engine, maxHeapBytes, maxSteps }
+  return cacheFolder === undefined ? makeModule(ingredients) : cached(cacheFolder, ingredients, makeModule)
+}
+
+/** It must read no file and nothing else of this machine, since the cache knows a module by its ingredients. */
+async function makeModule(ingredients: Ingredients): Promise<Uint8Array> {
+  const { name, bundled, code, importsEnv, parts, scripts, engine, maxHeapBytes, maxSteps } = ingredients
+  const { map, source } = bundled
   const lined = withLineTable(withDeclarations(code, bundled, await hiddenMembersOf(code, bundled)), map)
-  const { memory, sleeps, migrations, acceptedChanges } = await snapshot(engine, {
-    scripts,
-    name: basename(path),
-    ...lined,
-    maxHeapBytes,
-    maxSteps,
-  })
+  const { memory, sleeps, migrations, acceptedChanges } = await snapshot(engine, { scripts, name, ...lined, maxHeapBytes, maxSteps })
   const subtle = formerlyIgnoredIn(code)
   const syntax = sleeps || migrations?.length ? await readSyntax(code, map) : undefined
   const entry =

@@ -10,9 +10,11 @@ import { digestOf, digestOfImage, PROGRAM_BYTES_MAX, requireModule, sendParts } 
 import type { Spec } from './specs/spec.js'
 import type { AuditRecord, AuditReport } from './store/audit-log.js'
 
+/** A program or an image that the group may lack. */
 interface Upload {
-  readonly image: WorkloadImage
-  readonly isDisk: boolean
+  /** The code of the refusal that names its digest then. */
+  readonly code: string
+  readonly send: () => Promise<void>
 }
 
 /** Calls an operation of a node, as `node.operations.call` does. */
@@ -78,47 +80,36 @@ export class ControlClient {
     this.#operations = call
   }
 
-  /** Uploads the programs and images, and stores the specs. One mistake refuses them all. @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_NO_STORE` */
+  /** Uploads the programs and images that the group lacks, and stores the specs. One mistake refuses them all. @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_NO_STORE` */
   async apply(given: readonly Spec[], options: ApplyOptions = {}): Promise<ApplyReport> {
     checkArray('specs', given)
     checkOptions(options)
     const { dryRun, retry, signal } = options
     const digests = new Map<unknown, string>()
+    const uploads = new Map<string, Upload>()
     const checked = checkSpecs(given)
     for (const spec of checked) {
       const module = spec.kind === 'workload' ? spec.program : undefined
       if (typeof module !== 'object' || digests.has(module)) continue
       if (module.length > PROGRAM_BYTES_MAX)
         throw refusal([`the program of ${spec.name} is larger than ${PROGRAM_BYTES_MAX >> 20} MiB: it has ${module.length} bytes`])
-      digests.set(module, digestOf(requireModule(module, `the program of ${spec.name}`)))
-      if (dryRun) continue
-      await sendParts(module, async ({ bytes, ...part }) => {
-        const args = { ...part, bytes: Buffer.from(bytes).toString('base64') }
-        const put = (named?: object): Promise<{ readonly isStored: boolean }> =>
-          this.#call('program.put', { ...args, ...named }, { signal })
-        // Only a deployer of several tenants must name the spec, and an older node would warn of that argument.
-        const { isStored } = await put().catch((error: unknown) =>
-          codeOf(error) === 'ERR_GATEWAY_FORBIDDEN' ? put({ name: spec.name }) : Promise.reject(error),
-        )
-        return isStored
-      })
+      const digest = digestOf(requireModule(module, `the program of ${spec.name}`))
+      digests.set(module, digest)
+      if (!dryRun) uploads.set(digest, { code: 'ERR_CONTROL_SPEC', send: () => this.#sendProgram(module, spec.name, options) })
     }
-    const images = new Map<string, Upload>()
     const specs: Spec[] = []
     for (const spec of checked) {
       if (spec.kind === 'workload' && imagesIn(spec).length > 0) {
         const name = async (image: string | WorkloadImage): Promise<string> => {
           if (typeof image === 'string') return image
           const digest = await digestOfImage(image)
-          images.set(digest, { image, isDisk: spec.diskImage !== undefined })
+          uploads.set(digest, { code: 'ERR_CORE_NO_IMAGE', send: () => this.#sendImage(image, spec.diskImage !== undefined, options) })
           return `sha256:${digest}`
         }
         specs.push(await withImages(spec, name))
       } else specs.push(spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec)
     }
-    const report = await this.#withImages(images, options, () =>
-      this.#call<ApplyReport>('spec.apply', { specs, dryRun, retry }, { signal }),
-    )
+    const report = await withUploads(uploads, () => this.#call<ApplyReport>('spec.apply', { specs, dryRun, retry }, { signal }))
     if (options.wait && !dryRun) await this.wait(report.changes, options)
     return report
   }
@@ -195,35 +186,48 @@ export class ControlClient {
     await this.#call('control.pause', { isPaused })
   }
 
-  /** Uploads an image only when `apply` asks for it, since the group has most of them already. */
-  async #withImages(
-    images: Map<string, Upload>,
-    { onUpload, signal }: ApplyOptions,
-    apply: () => Promise<ApplyReport>,
-  ): Promise<ApplyReport> {
-    // Bounded by the images, since each turn takes one out.
-    for (;;) {
-      try {
-        return await apply()
-      } catch (error) {
-        const [digest, upload] = [...images].find(([one]) => codeOf(error) === 'ERR_CORE_NO_IMAGE' && messageOf(error).includes(one)) ?? []
-        if (digest === undefined || upload === undefined) throw error
-        images.delete(digest)
-        const { image, isDisk } = upload
-        const call = async (args: Record<string, unknown>): Promise<unknown> => {
-          const answer = await this.#call<{ readonly receivedBytes: number }>('image.upload', args, { signal })
-          onUpload?.(answer.receivedBytes, image.lengthBytes)
-          return answer
-        }
-        await (await import('@dwcp/core/machines')).uploadImage(image, call, { isDisk })
-      }
+  async #sendProgram(module: Uint8Array, name: string, { signal }: ApplyOptions): Promise<void> {
+    await sendParts(module, async ({ bytes, ...part }) => {
+      const args = { ...part, bytes: Buffer.from(bytes).toString('base64') }
+      const put = (named?: object): Promise<{ readonly isStored: boolean }> => this.#call('program.put', { ...args, ...named }, { signal })
+      // Only a deployer of several tenants must name the spec, and an older node would warn of that argument.
+      const { isStored } = await put().catch((error: unknown) =>
+        codeOf(error) === 'ERR_GATEWAY_FORBIDDEN' ? put({ name }) : Promise.reject(error),
+      )
+      return isStored
+    })
+  }
+
+  async #sendImage(image: WorkloadImage, isDisk: boolean, { onUpload, signal }: ApplyOptions): Promise<void> {
+    const call = async (args: Record<string, unknown>): Promise<unknown> => {
+      const answer = await this.#call<{ readonly receivedBytes: number }>('image.upload', args, { signal })
+      onUpload?.(answer.receivedBytes, image.lengthBytes)
+      return answer
     }
+    await (await import('@dwcp/core/machines')).uploadImage(image, call, { isDisk })
   }
 
   #call<Result>(name: string, args: object, options?: WaitOptions): Promise<Result>
   async #call(name: string, args: object, { onProgress, signal }: WaitOptions = {}): Promise<unknown> {
     checkObject('filter', args)
     return this.#operations(name, { ...args }, { ...(signal && { signal }), onEvent: (event) => isStatus(event) && onProgress?.(event) })
+  }
+}
+
+/** Uploads only what a refusal of `apply` names, since the group has most programs and images already. */
+async function withUploads(uploads: Map<string, Upload>, apply: () => Promise<ApplyReport>): Promise<ApplyReport> {
+  // Bounded by the uploads, since each turn takes at least one out.
+  for (;;) {
+    try {
+      return await apply()
+    } catch (error) {
+      const lacking = [...uploads].filter(([digest, { code }]) => codeOf(error) === code && messageOf(error).includes(digest))
+      if (lacking.length === 0) throw error
+      for (const [digest, { send }] of lacking) {
+        uploads.delete(digest)
+        await send()
+      }
+    }
   }
 }
 

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { type Kv, openKv } from '@dwcp/core/consensus'
 import { reservePort } from '@dwcp/sim'
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import type { WorkloadSpec } from '../src/index.ts'
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { ControlClient, type WorkloadSpec } from '../src/index.ts'
 import { digestOf } from '../src/specs/modules.ts'
 import { COUNT, counter } from './counter.ts'
 import { Members, type TestMember } from './members.ts'
@@ -82,6 +82,39 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
     expect(await partsOf(second)).toHaveLength(1)
     expect([...(await node.request('cart', COUNT)).payload]).toEqual([2, 2])
     if (place === 'etcd') expect((await (await node.kv).range({ prefix: '' })).entries).toEqual([])
+  })
+
+  test('apply sends only the programs that are not stored, and writes nothing if nothing has changed', LONG, async ({ skip }) => {
+    const { control, kv, node } = await start(skip)
+    await control.setPaused(true)
+    const sent: unknown[] = []
+    const client = new ControlClient((name, args, options) => {
+      if (name === 'program.put') sent.push(args['digest'])
+      return node.operations.call(name, args, options)
+    })
+    // These are more than one refusal names.
+    const programs = Array.from({ length: 25 }, (_, index) => counter(index + 1))
+    const specs = programs.map((program, index) => ({ kind: 'workload', name: `w${index}`, program }) as const)
+    await client.apply(specs.slice(0, 1))
+    await client.apply(specs)
+    expect(sent).toEqual(programs.map(digestOf))
+
+    const written = async (): Promise<unknown> =>
+      (await kv.range({ prefix: 'dwcp/control/' })).entries.filter(({ key }) => /uploads|specs/.test(key))
+    const before = await written()
+    expect(new Set((await client.apply(specs)).changes.map(({ change }) => change))).toEqual(new Set(['unchanged']))
+    expect(sent).toHaveLength(programs.length)
+    expect(await written()).toEqual(before)
+  })
+
+  test('a part of a program that is stored does not reach the store again', LONG, async ({ skip }) => {
+    const { control, kv } = await start(skip)
+    await control.setPaused(true)
+    await control.apply([{ kind: 'workload', name: 'cache', program: 'kv' }])
+    using txn = vi.spyOn(kv, 'txn')
+    await control.apply([{ kind: 'workload', name: 'cache', program: 'kv' }])
+    expect(txn).toHaveBeenCalled()
+    expect(txn.mock.calls.flatMap(([steps]) => steps).filter((step) => 'put' in step && step.put.includes('/programs/'))).toEqual([])
   })
 
   test('the log has each change without its payload, keeps the newest, and shows each damage', LONG, async ({ skip }) => {

@@ -35,6 +35,11 @@ export async function putPart(
   const digest = tenant === undefined ? program.digest : `${tenant}/${program.digest}`
   const touch = putLive(`uploads/${digest}`, store.clock.nowMs())
   const isOpen = { key: `${LIVE}stored/${digest}`, field: 'version', is: '=', to: 0 } as const
+  // The write below would put its bytes into the log even if it stores none.
+  if (sourceOf(store, digest) !== undefined) {
+    const kept = await store.use(signal, (kv, options) => kv.txn([], { ...options, if: [isOpen], else: [touch] }))
+    if (!kept.succeeded) return true
+  }
   const keyOf = (index: number): string => prefixOf(digest) + String(index).padStart(3, '0')
   // A former attempt may have left more parts.
   const surplus = { delete: { from: keyOf(parts), to: `${prefixOf(digest)}:` } }

@@ -1,4 +1,5 @@
 import type { Suite } from '../harness/suite.js'
+import { applyCase } from './programs/apply-case.js'
 import { computeCase, objectsCase, workloadCase } from './programs/heap-cases.js'
 import { httpCase } from './programs/put-cases.js'
 
@@ -13,5 +14,6 @@ export const suite: Suite = {
     computeCase('sorting and JSON', 'sort', 50_000),
     computeCase('arithmetic', 'mix', 3_000_000),
     objectsCase,
+    applyCase,
   ],
 }

@@ -1,13 +1,15 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connectClient, type DwcpClient } from '@dwcp/core'
-import { buildProgram } from '@dwcp/program'
+import type * as Core from '@dwcp/core'
+import type * as Builder from '@dwcp/program'
 import { type Peer, startPeer } from '../harness/process.js'
 import { quantileOf } from '../harness/statistics.js'
 import type { Case, Measurement, Suite } from '../harness/suite.js'
 import { lower, opened } from './durable/cases.js'
 import { GROUP, LONE, until } from './durable/nodes.js'
 import { quietPort } from './durable/wires.js'
+import { entryIn, sixthRelease } from './fleet/builds.js'
+import { THIS_BUILD } from './fleet/whole-fleet.js'
 import type Counter from './idle/counter.js'
 import type { Usage } from './idle/node-process.js'
 import { Stage } from './programs/stage.js'
@@ -17,18 +19,23 @@ const CPU = 'processor time of their node'
 const WAKE = 'a call that wakes one'
 const RESTART = 'first answer after a restart'
 const KEPT = 'memory kept after their end'
-/** A node returns memory a few seconds after its last worker has ended. */
-const SETTLING_MS = 15_000
+/** A node returns memory 25 s after its last workload has fallen asleep. */
+const SETTLING_MS = 30_000
+/** The processor time is counted in the last half of that time. */
+const HALF = 0.5
 const WAKES = 9
 
 /** Nodes whose first one has the workloads. */
 class Sleepers {
   readonly #stage: Stage
   readonly #root: string
+  /** The URL of the build's core. */
+  readonly #core: string
   readonly #addresses: Readonly<Record<string, string>>
   readonly #nodes = new Map<string, Peer>()
 
-  constructor(stage: Stage, addresses: Readonly<Record<string, string>>) {
+  constructor(stage: Stage, addresses: Readonly<Record<string, string>>, build: string) {
+    this.#core = entryIn(build, 'dwcp')
     this.#stage = stage
     this.#root = stage.folder
     this.#addresses = addresses
@@ -36,7 +43,8 @@ class Sleepers {
 
   async start(id: string, sleepAfterMs: number): Promise<void> {
     await this.#nodes.get(id)?.[Symbol.asyncDispose]()
-    this.#nodes.set(id, this.#stage.hold(startPeer(new URL('./idle/node-process.js', import.meta.url))))
+    const file = new URL('./idle/node-process.js', import.meta.url)
+    this.#nodes.set(id, this.#stage.hold(startPeer(file, (command) => [...command, this.#core])))
     const { [id]: own = '', ...peers } = this.#addresses
     const members = Object.keys(this.#addresses)
     const place = { id, dataDirectory: join(this.#root, id), listen: { host: '127.0.0.1', port: Number(own.split(':')[1]) }, peers }
@@ -49,7 +57,8 @@ class Sleepers {
     return node.ask({ method, argument })
   }
 
-  async connect(): Promise<DwcpClient> {
+  async connect(): Promise<Core.DwcpClient> {
+    const { connectClient }: typeof Core = await import(this.#core)
     return this.#stage.hold(await connectClient({ nodes: [this.#addresses['a'] ?? ''], plaintext: true }))
   }
 
@@ -64,16 +73,16 @@ class Sleepers {
 }
 
 /** Raises the counter of a workload by its number, and checks how often that has happened. @returns how long the call took. */
-async function raise(client: DwcpClient, number: number, times: number): Promise<number> {
+async function raise(client: Core.DwcpClient, number: number, times: number): Promise<number> {
   const beganMs = performance.now()
   const count = await client.program<Counter>(`w${number}`).raise(number + 1)
   if (count !== times * (number + 1)) throw new Error(`w${number} has counted to ${count}`)
   return performance.now() - beganMs
 }
 
-async function open(stage: Stage, names: readonly string[], sleepAfterMs: number): Promise<Sleepers> {
+async function open(stage: Stage, names: readonly string[], sleepAfterMs: number, build = THIS_BUILD): Promise<Sleepers> {
   const addresses = await Promise.all(names.map(async (name) => [name, `127.0.0.1:${await quietPort()}`] as const))
-  const nodes = new Sleepers(stage, Object.fromEntries(addresses))
+  const nodes = new Sleepers(stage, Object.fromEntries(addresses), build)
   await Promise.all(names.map((name) => nodes.start(name, sleepAfterMs)))
   return nodes
 }
@@ -86,7 +95,10 @@ async function fill(nodes: Sleepers, module: Uint8Array, from: number, to: numbe
   }
 }
 
-const buildCounter = (): Promise<Uint8Array> => buildProgram(new URL('./idle/counter.js', import.meta.url))
+async function buildCounter(build = THIS_BUILD): Promise<Uint8Array> {
+  const { buildProgram }: typeof Builder = await import(entryIn(build, 'program'))
+  return buildProgram(new URL('./idle/counter.js', import.meta.url))
+}
 
 const idle = (name: string, names: readonly string[]): Case => ({
   name,
@@ -94,23 +106,23 @@ const idle = (name: string, names: readonly string[]): Case => ({
   async open(context) {
     context.note(`${name}: they sleep after 0.2 s, not a minute. Their memory is what the node has more than with one of them`)
     const [count, settlingMs] = context.short ? [2, 100] : [Number(process.env['DWCP_IDLE_WORKLOADS'] ?? 1000), SETTLING_MS]
-    const module = await buildCounter()
-    const run = async (): Promise<Measurement> => {
+    const run = async (build: string): Promise<Measurement> => {
+      const module = await buildCounter(build)
       await using stage = new Stage()
-      const nodes = await open(stage, names, 200)
+      const nodes = await open(stage, names, 200, build)
       await fill(nodes, module, 0, 1)
       await nodes.asleep(1)
       const before = await nodes.settled(settlingMs)
       await fill(nodes, module, 1, count + 1)
       await nodes.asleep(count + 1)
-      const after = await nodes.settled(settlingMs)
-      const later = await nodes.settled(settlingMs)
+      const after = await nodes.settled(HALF * settlingMs)
+      const later = await nodes.settled(HALF * settlingMs)
       const client = await nodes.connect()
       const wakes = Array<number>()
       for (let number = 0; number < Math.min(WAKES, count); number++) wakes.push(await raise(client, number, 2))
       const figures = {
         [MEMORY]: (later.residentBytes - before.residentBytes) / count / 1000,
-        [CPU]: (100 * (later.cpuMs - after.cpuMs)) / settlingMs,
+        [CPU]: (100 * (later.cpuMs - after.cpuMs)) / (HALF * settlingMs),
         [WAKE]: quantileOf(wakes, 0.5),
       }
       if (names !== LONE) return figures
@@ -119,8 +131,10 @@ const idle = (name: string, names: readonly string[]): Case => ({
       await Promise.all([nodes.start('a', 200), raise(client, count, 2)])
       return { ...figures, [RESTART]: performance.now() - beganMs }
     }
-    return opened({ kind: `${count} workloads of a class with a counter`, bytes: count * module.length }, [
-      { name: 'dwcp', ours: true, slow: true, run },
+    const release = names === LONE && !context.short ? await sixthRelease() : undefined
+    return opened({ kind: `${count} workloads of a class with a counter`, bytes: count * (await buildCounter()).length }, [
+      { name: 'dwcp', ours: true, slow: true, run: () => run(THIS_BUILD) },
+      ...(release === undefined ? [] : [{ name: '3.3.0', ours: false, slow: true, run: () => run(release) } as const]),
     ])
   },
 })

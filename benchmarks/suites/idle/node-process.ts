@@ -1,5 +1,5 @@
 // One node of the suite. It never collects garbage by order, so its size is the one that an operator would see.
-import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
+import type * as Core from '@dwcp/core'
 import { answerParent } from '../../harness/process.js'
 
 export interface Usage {
@@ -7,10 +7,12 @@ export interface Usage {
   readonly cpuMs: number
 }
 
-let node: DwcpNode
+const [, , core = ''] = process.argv
+const { startNode }: typeof Core = await import(core)
+let node: Core.DwcpNode
 
 answerParent({
-  async start(options: NodeOptions) {
+  async start(options: Core.NodeOptions) {
     node = await startNode(options)
   },
   async run({ id, module }: { readonly id: string; readonly module: Uint8Array }) {

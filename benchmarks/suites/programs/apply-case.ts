@@ -38,7 +38,7 @@ export const applyCase: Case = {
           return { [TIME]: 1000 * cpuSeconds + Number(stdout.trimEnd().split('\n').at(-1)) }
         },
       })
-      const contenders = [contender(['apply', 'specs.yaml'], 'unchanged'), contender(['ps'], 'running')]
+      const contenders = [contender(['apply', 'specs.yaml'], 'unchanged'), contender(['ps'], '(running|sleeping)')]
       return opened({ kind: 'two classes without libraries, which run in a group of one', bytes: 0 }, contenders, stage)
     } catch (error) {
       await stage[Symbol.asyncDispose]()

@@ -14,8 +14,9 @@ export function addDoctorCommand(program: Command): void {
     )
     .option('--dir <directory>', 'the data directory to check, whose node is asked for its fleet (default: the one that nodes use)')
     .repeated(
-      '--bridge <name>',
-      'check that this user can put a machine on this bridge; can be repeated (default: those that the node offers)',
+      '--bridge <names>',
+      'check that this user can put a machine on these bridges; can be repeated (default: those that the node offers)',
+      (text) => text.split(',').map((name) => name.trim()),
     )
     .json()
     .action(async ({ bridge, dir }: { readonly dir?: string; readonly bridge?: readonly string[] }, { output }: Command) => {

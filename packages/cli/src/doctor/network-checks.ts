@@ -32,7 +32,7 @@ export function checkMptcp(): Finding {
 }
 
 export async function checkTun(): Promise<Finding> {
-  const remedy = 'for bridges and the WAN lab: modprobe tun, as root; give a container --device /dev/net/tun'
+  const remedy = 'for bridges and the WAN lab: modprobe tun and chmod 666 /dev/net/tun, as root; give a container --device /dev/net/tun'
   try {
     await (await open('/dev/net/tun', constants.O_RDWR)).close()
     return ok('/dev/net/tun opens')

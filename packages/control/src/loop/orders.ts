@@ -161,7 +161,7 @@ const FOR_TENANTS: Readonly<Record<string, string>> = {
 
 /** Throws the error of an order in the form that its tenant may read. */
 export function throwForTenant(error: unknown): never {
-  if (!isDwcpError(error)) throw error
+  if (!isDwcpError(error) || error.details['reason'] === 'bridge-of-tenant') throw error
   const message = FOR_TENANTS[String(error.details['peerCode'])] ?? FOR_TENANTS[error.code]
   throw message === undefined ? error : new DwcpError(error.code, message, { retryable: error.retryable })
 }

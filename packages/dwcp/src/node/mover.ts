@@ -40,6 +40,8 @@ interface MoveAwayOptions {
 }
 
 const GREETING_WAIT_MS = 5_000
+/** These conditions are faults of the host that a workload leaves. */
+const ENDED_BY_A_MOVE: ReadonlySet<string | undefined> = new Set(['disk-error', 'off-lan'])
 /** A machine that has just started is noted as running about a second later. */
 const START_NOTED = { lookMs: 50, looks: 100 } as const
 
@@ -161,7 +163,8 @@ export class Mover {
       async (isOff) => {
         const here = this.localWorkload(workload)
         if (isOff) return move(here, { ...options, exceedDowntime: true })
-        const condition = here.stoppedBy ? 'stopped' : here.condition?.name
+        const name = here.condition?.name
+        const condition = here.stoppedBy ? 'stopped' : ENDED_BY_A_MOVE.has(name) ? undefined : name
         return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
       },
     )

@@ -1,5 +1,5 @@
 // What a host needs to put a guest on a bridge. QEMU's helper makes the tap device, so that the node needs no privilege of its own.
-import { accessSync, constants, existsSync, statSync } from 'node:fs'
+import { accessSync, constants, existsSync, readdirSync, readlinkSync, statSync } from 'node:fs'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import * as v from 'valibot'
 import { Bridge } from './definition.js'
@@ -10,6 +10,8 @@ export interface BridgeLack {
   readonly problem: string
   /** What root does about it on Debian. */
   readonly remedy: string
+  /** Machines can use the bridge all the same. */
+  readonly isTolerable?: boolean
 }
 
 /** Where Debian and Arch, Fedora and SUSE, and QEMU itself keep the helper. */
@@ -26,7 +28,7 @@ export async function inspectBridge(name: string): Promise<readonly BridgeLack[]
     return [{ problem: `${JSON.stringify(name)} is not the name of a bridge`, remedy: '"ip link show type bridge" lists them' }]
   const own = await lackOfBridge(name)
   const failure = own ?? (await tryToJoin(name))
-  if (failure === undefined) return []
+  if (failure === undefined) return delaysOf(name)
   const lacks = [own, await lackOfHelper(), await lackOfRule(name), lackOfTun()].filter((lack) => lack !== undefined)
   return lacks.length > 0 ? lacks : [failure]
 }
@@ -42,6 +44,43 @@ export async function lackOfBridge(name: string): Promise<BridgeLack | undefined
   if (!existsSync(`/sys/class/net/${name}/bridge`))
     return { problem: `${name} is not a bridge`, remedy: `make a bridge that has ${name} among its ports, and name that` }
   return Number(flags) & IFF_UP ? undefined : { problem: `the bridge ${name} is down`, remedy: `ip link set ${name} up` }
+}
+
+/** The spanning tree blocks a new port for twice the forward delay, and each move makes a new one. */
+async function delaysOf(name: string): Promise<readonly BridgeLack[]> {
+  if (Number(await textOf(`/sys/class/net/${name}/bridge/stp_state`)) === 0) return []
+  const problem = `${name} runs the spanning tree protocol, which cuts a guest off for up to 30 s after each start, move and failover`
+  return [
+    { problem, remedy: `ip link set ${name} type bridge stp_state 0, and "bridge_stp off" in /etc/network/interfaces`, isTolerable: true },
+  ]
+}
+
+/** The descriptors by which a QEMU holds its tap devices. */
+export function tapDescriptorsOf(pid: number): readonly number[] {
+  const isTap = (name: string): boolean => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${name}`) === TUN
+    } catch {
+      // QEMU has closed that one meanwhile.
+      return false
+    }
+  }
+  return readdirSync(`/proc/${pid}/fd`).filter(isTap).map(Number)
+}
+
+/** The names of those devices. */
+export async function tapsOf(pid: number): Promise<readonly string[]> {
+  const infos = await Promise.all(tapDescriptorsOf(pid).map((descriptor) => textOf(`/proc/${pid}/fdinfo/${descriptor}`)))
+  return infos.flatMap((info) => /^iff:\s*(\S+)/m.exec(info)?.[1] ?? [])
+}
+
+/** Says why a guest with these tap devices is cut off from its bridge. A bridge that is made anew has lost its ports. */
+export async function whyOffBridge(name: string, taps: readonly string[]): Promise<string | undefined> {
+  const lack = await lackOfBridge(name)
+  if (lack !== undefined) return `${lack.problem}: move it, or mend that`
+  if (taps.some((tap) => existsSync(`/sys/class/net/${name}/brif/${tap}`))) return undefined
+  const loose = taps.find((tap) => existsSync(`/sys/class/net/${tap}`) && !existsSync(`/sys/class/net/${tap}/master`))
+  return loose && `${loose} is no port of ${name}: move it, or type "ip link set ${loose} master ${name}" as root`
 }
 
 function tryToJoin(name: string): Promise<BridgeLack | undefined> {

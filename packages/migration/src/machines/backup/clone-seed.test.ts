@@ -61,6 +61,10 @@ describe.skipIf(problem)('the seed of a clone', () => {
     [{ userData: '#cloud-config\nssh_keys:\n  rsa_private: x' }, 'SSH host keys'],
     [{ userData: '#cloud-config\nvendor_data: { enabled: false }' }, 'vendor data'],
     [{ userData: '#!/bin/sh\necho Address=10.0.0.5/24 >> lan.network' }, 'user data has a static address'],
+    [{ userData: '#!/bin/sh\nifconfig eth0 10.0.0.5 netmask 255.0.0.0' }, 'sets a static address'],
+    [{ userData: '#cloud-config\nruncmd:\n  - [ip, addr, add, 10.0.0.5, dev, eth0]' }, 'sets a static address'],
+    [{ userData: '#!/bin/sh\nhostname web1' }, 'set the host name'],
+    [{ userData: '#cloud-config\nruncmd:\n  - hostnamectl set-hostname web1' }, 'set the host name'],
     [{ userData: '#include\nhttp://config.example/db' }, 'includes other data'],
     [{ hasRun: false }, 'no run of cloud-init'],
   ])('with %j says what it shares on a LAN, and only there', async (data, what) => {

@@ -32,7 +32,9 @@ const IN_USER_DATA: readonly (readonly [RegExp, string])[] = [
   [topLevel(String.raw`((hostname|fqdn)"?\s*:|preserve_hostname"?\s*:\s*(true|yes))`), 'sets the host name'],
   [topLevel(String.raw`(ssh_keys"?\s*:|ssh_deletekeys"?\s*:\s*(false|no))`), 'sets the SSH host keys'],
   [topLevel(String.raw`vendor_data"?\s*:`), 'may turn off the vendor data that renews the machine id'],
+  [/\bhostnamectl\b|\/etc\/hostname\b|(^|[;&|]|^\s*-)\s*hostname +[\w"'$]/m, 'has a command that may set the host name'],
   [STATIC, 'has a static address'],
+  [/\bifconfig\b.*\s\d+(\.\d+){3}|\bip\b.*\ba(ddr(ess)?)?\W+(add|replace)\b/, 'has a command that sets a static address'],
   [
     /^#include|x-include|^content-transfer-encoding:\s*base64|^\W\x8b/im,
     'is encoded or includes other data, which may set an address or a name',

@@ -1,6 +1,7 @@
 import { HANG_MS, HangWatch, onAbort, unlessAborted } from '@dwcp/base'
 import type { HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
+import { tapsOf, whyOffBridge } from '../bridge-host.js'
 import { machineError } from '../errors.js'
 import type { MachineRecord } from '../machine-files.js'
 import { stallMsOf } from '../memory-padding.js'
@@ -44,6 +45,8 @@ const Failures = v.array(
 
 interface ConditionParts {
   readonly record: MachineRecord
+  /** That of its QEMU. */
+  readonly pid: number
   readonly isMoving: () => boolean
   /** Whether QEMU migrates the guest, also for a standby. */
   readonly isExporting: () => boolean
@@ -51,7 +54,7 @@ interface ConditionParts {
   readonly isHeldUp: () => boolean
 }
 
-/** Follows the run state of a guest, whoever changes it, and notices a QEMU that hangs. */
+/** Follows the run state of a guest, whoever changes it, and notices a QEMU that hangs or has lost its bridge. */
 export class GuestCondition {
   onChange: (() => void) | undefined
   /** A reboot leads through the state `shutdown`, which is no problem then. */
@@ -62,10 +65,11 @@ export class GuestCondition {
   /** Absent while the guest runs. */
   #state: Condition | undefined
   #hasDiskError = false
+  #offLan: Condition | undefined
   /** It waits for the first look, since the answer grows with the disks, and would keep an arrived guest from starting. */
   #askForFailures: (() => Promise<void>) | undefined
 
-  constructor(qmp: Qmp, { isExporting, isHeldUp, isMoving, record: { definition, id } }: ConditionParts) {
+  constructor(qmp: Qmp, { isExporting, isHeldUp, isMoving, pid, record: { definition, id } }: ConditionParts) {
     this.#qmp = qmp
     this.#isMoving = isMoving
     // This fails when QEMU has ended, which the machine reports.
@@ -86,9 +90,20 @@ export class GuestCondition {
       for (const { stats, 'node-name': node } of await qmp.query(Failures, 'query-blockstats'))
         if (stats.failed_wr_operations + stats.failed_flush_operations > 0) noteFailure(node)
     }
+    let taps: readonly string[] | undefined
+    const checkBridge = async (bridge: string): Promise<void> => {
+      const why = await whyOffBridge(bridge, (taps ??= await tapsOf(pid)))
+      const problem = why && `is cut off from its LAN, since ${why}`
+      if (problem === this.#offLan?.problem) return
+      this.#offLan = problem === undefined ? undefined : { name: 'off-lan', problem }
+      this.onChange?.()
+    }
     this.#watch = new HangWatch({
       // QEMU also goes from one stopped state to another without an event.
-      ask: () => this.look(),
+      ask: () => {
+        if (definition.bridge !== undefined) checkBridge(definition.bridge).catch(() => undefined)
+        return this.look()
+      },
       reason: () => machineError('ERR_MACHINE_QEMU', `${id} ${UNRESPONSIVE.problem}. What QEMU was told before may still take effect`),
       onChange: () => this.onChange?.(),
       isExcused: isHeldUp,
@@ -101,7 +116,7 @@ export class GuestCondition {
 
   /** Absent while the guest runs, and all is well. */
   get current(): Condition | undefined {
-    return this.hang.aborted ? UNRESPONSIVE : (this.#state ?? (this.#hasDiskError ? DISK_ERROR : undefined))
+    return this.hang.aborted ? UNRESPONSIVE : (this.#state ?? (this.#hasDiskError ? DISK_ERROR : this.#offLan))
   }
 
   /** Whether the guest would go on if it were booted on another host. */

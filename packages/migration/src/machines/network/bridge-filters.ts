@@ -1,7 +1,8 @@
 // The filters through which a node gets and gives the frames of a durable guest on a bridge (docs/wire/bridges.md).
-import { close, readdirSync, readlinkSync, writeSync } from 'node:fs'
+import { close, writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { borrowDescriptor } from '@dwcp/native-rdma/pipe'
+import { tapDescriptorsOf } from '../bridge-host.js'
 import { NETDEV } from './bridge-card.js'
 import { NO_DATA } from './packets.js'
 
@@ -124,14 +125,6 @@ function writeBounded(socket: Socket, bytes: Buffer): void {
 
 /** A durable machine has no other tap device. Undefined where the system does not let this process have it. */
 function borrowTap(pid: number): number | undefined {
-  const isTap = (name: string): boolean => {
-    try {
-      return readlinkSync(`/proc/${pid}/fd/${name}`) === '/dev/net/tun'
-    } catch {
-      // QEMU has closed that one meanwhile.
-      return false
-    }
-  }
-  const name = readdirSync(`/proc/${pid}/fd`).find(isTap)
-  return name === undefined ? undefined : borrowDescriptor(pid, Number(name))
+  const [descriptor] = tapDescriptorsOf(pid)
+  return descriptor === undefined ? undefined : borrowDescriptor(pid, descriptor)
 }

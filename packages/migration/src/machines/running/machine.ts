@@ -108,6 +108,7 @@ export class Machine implements HostedWorkload {
     this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
     const condition = new GuestCondition(qemu.qmp, {
       record,
+      pid: qemu.pid,
       isExporting,
       isMoving: () => isMoving() || holding() !== undefined,
       // A command may wait for the guest's writes, and those for the keepers.

@@ -1,0 +1,33 @@
+// What a node says when the bridge of its host changes under a guest.
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { eventuallyWithin } from '@dwcp/compliance'
+import { canOpenLan } from '@dwcp/sim/lan'
+import { expect, test } from 'vitest'
+import { MAIN, openLanNodes } from './lan-nodes.ts'
+import { canRunGuest } from './two-nodes.ts'
+
+const eventually = eventuallyWithin(60_000, 250)
+
+test.runIf(canRunGuest && canOpenLan)('a guest that has lost its bridge fails the check', { timeout: 240_000 }, async () => {
+  const { home, lan, on, start } = await openLanNodes()
+  await start('a', '--allow-bridge', 'br0')
+  writeFileSync(join(home, 'empty.raw'), Buffer.alloc(1 << 20))
+  await on('a', `start --machine db --bridge br0 --disk-image ${join(home, 'empty.raw')} --memory 16MiB --disk 1MiB`)
+  await on('a', 'ps --check')
+
+  lan.shell('a', 'ip link del br0')
+  await eventually(() => expect(on('a', 'ps --check')).rejects.toThrow('this host has no bridge br0'))
+  lan.shell('a', 'ip link add br0 up type bridge stp_state 1')
+  const advice = 'ip link set tap0 master br0'
+  await eventually(() => expect(on('a', 'ps --check')).rejects.toThrow(advice))
+  lan.shell('a', advice)
+  await eventually(() => on('a', 'ps --check'))
+
+  const inspect = `import('@dwcp/core/machines').then(async (m) => console.log(JSON.stringify(await m.inspectBridge('br0'))))`
+  const [program = '', ...words] = lan.command('a', [process.execPath, '-e', inspect])
+  expect(JSON.parse(String(execFileSync(program, words, { cwd: join(MAIN, '..') })))).toEqual([
+    expect.objectContaining({ problem: expect.stringContaining('spanning tree'), isTolerable: true }),
+  ])
+})

@@ -23,6 +23,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/machines/demo.scenario.test.ts',
   'packages/cli/test/machines/disk-images.scenario.test.ts',
   'packages/cli/test/machines/exec/exec.scenario.test.ts',
+  'packages/cli/test/machines/off-lan.scenario.test.ts',
   'packages/cli/test/machines/images.scenario.test.ts',
   'packages/cli/test/machines/interrupted.scenario.test.ts',
   'packages/cli/test/machines/killed-standby.scenario.test.ts',

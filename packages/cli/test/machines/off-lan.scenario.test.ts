@@ -30,4 +30,8 @@ test.runIf(canRunGuest && canOpenLan)('a guest that has lost its bridge fails th
   expect(JSON.parse(String(execFileSync(program, words, { cwd: join(MAIN, '..') })))).toEqual([
     expect.objectContaining({ problem: expect.stringContaining('spanning tree'), isTolerable: true }),
   ])
+
+  await on('a', 'stop db --timeout 0s')
+  lan.shell('a', "echo 'deny br0' >>/etc/qemu/bridge.conf")
+  await expect(on('a', 'start --machine db')).rejects.toThrow('/etc/qemu/bridge.conf denies br0')
 })

@@ -26,15 +26,18 @@ const SET_USER_ID = 0o4000
 export async function inspectBridge(name: string): Promise<readonly BridgeLack[]> {
   if (!v.is(Bridge, name))
     return [{ problem: `${JSON.stringify(name)} is not the name of a bridge`, remedy: '"ip link show type bridge" lists them' }]
-  const own = await lackOfBridge(name)
-  const failure = own ?? (await tryToJoin(name))
+  const failure = (await lackOfBridge(name)) ?? (await tryToJoin(name))
   if (failure === undefined) return delaysOf(name)
-  const lacks = [own, await lackOfHelper(), await lackOfRule(name), lackOfTun()].filter((lack) => lack !== undefined)
+  const lacks = await visibleLacks(name)
   return lacks.length > 0 ? lacks : [failure]
 }
 
-/** Looks only at the bridge itself, which is quick. */
-export async function lackOfBridge(name: string): Promise<BridgeLack | undefined> {
+/** What files tell without a trial, which is quick. */
+export async function visibleLacks(name: string): Promise<readonly BridgeLack[]> {
+  return [await lackOfBridge(name), await lackOfHelper(), await lackOfRule(name), lackOfTun()].filter((lack) => lack !== undefined)
+}
+
+async function lackOfBridge(name: string): Promise<BridgeLack | undefined> {
   // Unlike /sys, this file follows the network namespace of the process.
   const devices = (await textOf('/proc/self/net/dev')).split('\n').map((line) => line.split(':', 1)[0]?.trim())
   const lasting = `give ${name} "bridge_ports" in /etc/network/interfaces (apt install bridge-utils), and run ifup ${name}`
@@ -104,8 +107,8 @@ async function lackOfHelper(): Promise<BridgeLack | undefined> {
       remedy: 'take NoNewPrivileges, and the settings that imply it, out of its unit',
     }
   const { mode, uid } = statSync(helper)
-  const capabilities = await runTool('/sbin/getcap', [helper]).catch(() => '')
-  const isPrivileged = (uid === 0 && (mode & SET_USER_ID) !== 0) || capabilities.includes('cap_net_admin')
+  const isPrivileged =
+    (uid === 0 && (mode & SET_USER_ID) !== 0) || (await runTool('/sbin/getcap', [helper]).catch(() => '')).includes('cap_net_admin')
   if (isPrivileged && mayUse(helper, constants.X_OK)) return undefined
   const group = (await runTool('id', ['-gn']).catch(() => 'GROUP')).trim()
   return {
@@ -119,7 +122,9 @@ async function lackOfRule(name: string): Promise<BridgeLack | undefined> {
   if (existsSync(RULES) && !mayUse(RULES, constants.R_OK))
     return { problem: `this user cannot read ${RULES}`, remedy: `chmod 644 ${RULES}` }
   const rules = (await textOf(RULES)).split('\n').map((line) => line.trim().split(/\s+/))
-  if (rules.some(([word, what]) => word === 'include' || (word === 'allow' && (what === name || what === 'all')))) return undefined
+  const says = (verb: string): boolean => rules.some(([word, what]) => word === verb && (what === name || what === 'all'))
+  if (says('deny')) return { problem: `${RULES} denies ${name}`, remedy: `delete that line from ${RULES}` }
+  if (says('allow') || rules.some(([word]) => word === 'include')) return undefined
   return { problem: `${RULES} does not allow ${name}`, remedy: `mkdir -p /etc/qemu && echo 'allow ${name}' >> ${RULES}` }
 }
 

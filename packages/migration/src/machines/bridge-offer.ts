@@ -1,7 +1,7 @@
 import { checkArray } from '@dwcp/base'
 import { DwcpError, type HostTraits, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { inspectBridge, lackOfBridge } from './bridge-host.js'
+import { inspectBridge, visibleLacks } from './bridge-host.js'
 import { Bridge } from './definition.js'
 
 /** Says why a machine may not be on a bridge, whichever node offers that. */
@@ -11,7 +11,7 @@ type BridgeRule = (id: WorkloadId, bridge: string) => Promise<string | undefined
 export class BridgeOffer {
   readonly #names: readonly string[]
   readonly #rule: BridgeRule | undefined
-  /** The bridges that QEMU has joined once. Each trial adds a port to the bridge for a moment, so it is not repeated. */
+  /** The bridges that QEMU has joined once. Each trial adds a port to the bridge for a moment, so it is repeated only if a file shows a lack. */
   readonly #proven = new Set<string>()
 
   /** @throws RangeError */
@@ -40,7 +40,7 @@ export class BridgeOffer {
       new DwcpError('ERR_MACHINE_HOST', `${id} needs the bridge ${bridge}, and ${why}`, { details: { reason: 'no-bridge' } })
     if (!this.#names.includes(bridge))
       throw refusal(`this node does not offer it: start the node with --allow-bridge ${bridge}, or choose another one`)
-    if (this.#proven.has(bridge) && (await lackOfBridge(bridge)) === undefined) return
+    if (this.#proven.has(bridge) && (await visibleLacks(bridge)).length === 0) return
     const lacks = (await inspectBridge(bridge)).filter(({ isTolerable }) => !isTolerable)
     if (lacks.length > 0) throw refusal(`${lacks.map(({ problem }) => problem).join('; ')}. "dwcp doctor" on that host says what to do`)
     this.#proven.add(bridge)

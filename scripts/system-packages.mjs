@@ -60,6 +60,7 @@ const PACKAGES = [
   { name: 'xz-utils', for: MACHINES, present: () => onPath('xz'), without: 'the test guest' },
   { name: 'ovmf', for: ['test', 'debian'], present: () => existsSync('/usr/share/OVMF/OVMF_CODE_4M.fd'), without: 'machines with UEFI' },
   { name: 'debootstrap', for: ['debian', 'cloud'], present: () => existsSync('/usr/sbin/debootstrap'), without: 'the tests with Debian' },
+  { name: 'dnsmasq-base', for: ['cloud'], present: () => existsSync('/usr/sbin/dnsmasq'), without: 'the tests with a DHCP server' },
   { name: 'openssh-client', for: ['cloud'], present: () => onPath('ssh'), without: 'the test of a cloud image' },
   { name: 'fdisk', for: ['debian'], present: () => existsSync('/sbin/sfdisk'), without: 'the test of a Debian machine' },
   { name: 'mtools', for: ['test', 'debian'], present: () => onPath('mcopy'), without: "the tests that read cloud-init's drive" },

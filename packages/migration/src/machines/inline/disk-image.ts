@@ -57,7 +57,7 @@ export function imagesOfDisks(joined: WorkloadImage | undefined, { images = [] }
 }
 
 /** Puts an image into `folder`, where nobody else can change it between the check of its header and its use. @throws `ERR_MACHINE_IMAGE` */
-export async function receiveDiskImage(image: WorkloadImage, folder: string, disk = ROOT): Promise<Image> {
+export async function receiveDiskImage(image: WorkloadImage, folder: string, disk: string = ROOT): Promise<Image> {
   await mkdir(folder, { recursive: true, mode: 0o700 })
   const path = join(folder, `image-of-${disk}`)
   const isLinked =

@@ -5,7 +5,7 @@ import type { NodeHost } from '../../src/fleet/node-host.ts'
 import { says } from './in-group.ts'
 
 export const HOUR_MS = 3_600_000
-export const DAY_MS = 24 * HOUR_MS
+export const DAY_MS: number = 24 * HOUR_MS
 
 interface Build {
   readonly sleeps?: boolean

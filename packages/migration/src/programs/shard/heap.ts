@@ -227,7 +227,7 @@ export class Heap {
     const wasi = {
       clock_time_get(_clock: number, _precision: bigint, at: number) {
         const { leadMs, nowMs } = running().turn
-        part(at, 8).writeBigUInt64LE(BigInt(Math.floor((nowMs - leadMs) * 1000)) * 1000n)
+        part(at, 8).writeBigUInt64LE(BigInt(Math.floor(Math.max(0, nowMs - leadMs) * 1000)) * 1000n)
         return 0
       },
       random_get(at: number, lengthBytes: number) {

@@ -4,13 +4,10 @@ import { defaultParseOperations, stringify, unflatten } from 'devalue'
 interface Kinds {
   ArrayBuffer: ArrayBuffer
   DataView: DataView
-  DOMException: Error
-  Error: Error
   Map: Map<unknown, unknown>
   Object: object
   RegExp: RegExp
   Set: Set<unknown>
-  Uint8Array: Uint8Array
   URL: URL
 }
 
@@ -19,26 +16,19 @@ interface Tally {
   length: number
 }
 
+/** What is written in the place of a value, and the name of the reviver that makes the value of it. */
+type Reduced = readonly [reviver: keyof typeof REVIVERS, payload: unknown]
+
 /** Deeper values take the slower encoding, which also finds cycles. */
 const PLAIN_DEPTH = 8
 /** A value that is past its limit by less than this factor is written, so that its refusal can name its size. */
 const SLACK = 2
 const ERRORS = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError]
+const ERROR_TAGS = ['[object Error]', '[object DOMException]']
 const INDEX = /^(0|[1-9]\d*)$/
 /** Begins the last entry of a list that has extras. Nothing refers to that entry, so older readers pass it over. */
 const EXTRAS = 'Extras'
 
-const REDUCERS = {
-  // A view must not take along the rest of its buffer, which in Node holds other people's data.
-  Bytes: (value: unknown) => isKind(value, 'Uint8Array') && new Uint8Array(value).buffer,
-  Error: (value: unknown) => isError(value) && { ...fieldsOf(value), name: value.name, message: value.message },
-  // A reducer cannot give 0, '' or null. Older readers know only `Fields`, so all other results of `toJSON` go by that name.
-  Falsy: (value: unknown) => isOpaque(value) && !value.toJSON() && [value.toJSON()],
-  Fields: (value: unknown) =>
-    isOpaque(value) ? value.toJSON() : isInstance(value) && !Object.hasOwn(value, '__proto__') && fieldsOf(value),
-  // devalue refuses this key in an object.
-  Entries: (value: unknown) => isKind(value, 'Object') && Object.hasOwn(value, '__proto__') && new Map(Object.entries(value)),
-}
 const REVIVERS = {
   Bytes: (buffer: ArrayBuffer) => new Uint8Array(buffer),
   Error(fields: { name?: unknown }) {
@@ -150,15 +140,23 @@ function checkLength(length: number, maxLength: number): void {
 /** devalue leaves out the named properties of an array and the `cause` of an error. These extras follow the value, in a map. */
 function writeTyped(value: unknown, maxLength: number): string {
   const extras = new Map<unknown, Map<string, unknown>>()
+  let reduced: Reduced | undefined
   const note = (one: unknown): void => {
-    const keys = extraKeysOf(one)
+    reduced = undefined
+    if (typeof one !== 'object' || one === null) return
+    const tag = Object.prototype.toString.call(one)
+    reduced = reduce(one, tag)
+    const keys = extraKeysOf(one, tag)
     if (keys.length > 0) extras.set(one, new Map(keys.map((key) => [key, Object(one)[key]])))
   }
-  const text = stringify(value, { count: counter(maxLength), note, ...REDUCERS })
+  // devalue asks each reducer about each value, in this order. So `note` decides for all.
+  const reducers: Record<string, (one: unknown) => unknown> = { note }
+  for (const name of Object.keys(REVIVERS)) reducers[name] = () => reduced !== undefined && reduced[0] === name && reduced[1]
+  const text = stringify(value, { count: counter(maxLength), ...reducers })
   if (extras.size === 0) return text
   extras.clear()
   try {
-    const [pair, ...entries] = JSON.parse(stringify([value, extras], { note, ...REDUCERS }))
+    const [pair, ...entries] = JSON.parse(stringify([value, extras], reducers))
     return JSON.stringify([entries[0], ...entries, [EXTRAS, ...pair]])
   } catch {
     // An error whose cause is a socket has always been sent.
@@ -166,10 +164,34 @@ function writeTyped(value: unknown, maxLength: number): string {
   }
 }
 
-function extraKeysOf(value: unknown): string[] {
-  if (isError(value)) return ['cause', 'errors'].filter((key) => Object.getOwnPropertyDescriptor(value, key)?.enumerable === false)
+function isBare(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype === null || prototype === Object.prototype
+}
+
+/** @param tag - What `Object.prototype.toString` says of the value. */
+function reduce(value: object, tag: string): Reduced | undefined {
+  // A view must not take along the rest of its buffer, which in Node holds other people's data.
+  if (tag === '[object Uint8Array]') return ['Bytes', new Uint8Array(Object(value)).buffer]
+  if (ERROR_TAGS.includes(tag)) return ['Error', fieldsOfError(Object(value))]
+  if (isOpaque(value)) {
+    const json = value.toJSON()
+    // A reducer cannot give 0, '' or null. Older readers know only `Fields`, so all other results of `toJSON` go by that name.
+    return json ? ['Fields', json] : ['Falsy', [json]]
+  }
+  if (tag !== '[object Object]') return undefined
+  // devalue refuses this key in an object.
+  if (Object.hasOwn(value, '__proto__')) return ['Entries', new Map(Object.entries(value))]
+  return isBare(value) ? undefined : ['Fields', fieldsOf(value)]
+}
+
+function extraKeysOf(value: object, tag: string): string[] {
+  if (ERROR_TAGS.includes(tag))
+    return ['cause', 'errors'].filter((key) => Object.getOwnPropertyDescriptor(value, key)?.enumerable === false)
   if (!Array.isArray(value)) return []
   const keys = Object.keys(value)
+  // The indexes come before all other keys.
+  if (keys.at(-1) === String(value.length - 1) && value.length > 0) return []
   return keys.slice(keys.findLastIndex((key) => INDEX.test(key) && Number(key) < value.length) + 1)
 }
 
@@ -209,13 +231,13 @@ function forJson(_key: string, value: unknown): unknown {
   if (isKind(value, 'RegExp')) return String(value)
   if (isKind(value, 'DataView')) return [...new Uint8Array(value.buffer, value.byteOffset, value.byteLength)]
   if (isKind(value, 'ArrayBuffer')) return [...new Uint8Array(value)]
-  if (isError(value)) return REDUCERS.Error(value)
+  if (isError(value)) return fieldsOfError(value)
   if (isKind(value, 'Set')) return [...value]
   return ArrayBuffer.isView(value) ? Object.values(value) : value
 }
 
 function isError(value: unknown): value is Error {
-  return isKind(value, 'Error') || isKind(value, 'DOMException')
+  return ERROR_TAGS.includes(Object.prototype.toString.call(value))
 }
 
 /** Unlike `instanceof`, it knows the values of another realm, such as the sandbox of a test. */
@@ -227,6 +249,10 @@ function fieldsOf(value: object): object {
   return Object.fromEntries(Object.entries(value))
 }
 
+function fieldsOfError(error: Error): object {
+  return { ...fieldsOf(error), name: error.name, message: error.message }
+}
+
 /** Whether an instance has `toJSON`, and fields that cannot stand for it: none at all, or those of a type such as `Decimal`. */
 function isOpaque(value: unknown): value is { toJSON(): unknown } {
   if (typeof value !== 'object' || value === null || !('toJSON' in value) || typeof value.toJSON !== 'function') return false
@@ -234,10 +260,4 @@ function isOpaque(value: unknown): value is { toJSON(): unknown } {
   const fields = Object.values(value)
   if (isKind(value, 'Object')) return fields.length === 0 || fields.some((field) => typeof field === 'function')
   return fields.length > 0 && Symbol.toStringTag in value && !isKind(value, 'URL')
-}
-
-function isInstance(value: unknown): value is object {
-  if (!isKind(value, 'Object')) return false
-  const prototype: unknown = Object.getPrototypeOf(value)
-  return prototype !== null && prototype !== Object.prototype
 }

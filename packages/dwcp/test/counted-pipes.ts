@@ -2,7 +2,7 @@
 import type * as Pipes from '@dwcp/native-rdma/pipe'
 import { beforeEach } from 'vitest'
 
-const FRESH = { copiedBytes: 0, receivedBytes: 0, failsToReceive: false }
+const FRESH = { copies: 0, copiedBytes: 0, receivedBytes: 0, failsToReceive: false }
 
 /** With `failsToReceive`, each receiver closes its pipe in place of a run. */
 export const pipes: typeof FRESH = { ...FRESH }
@@ -12,6 +12,7 @@ export function counted(real: typeof Pipes): typeof Pipes {
   return {
     ...real,
     async *copyRuns(...given) {
+      pipes.copies++
       for await (const run of real.copyRuns(...given)) {
         pipes.copiedBytes += run.pages.length * 4096
         yield run

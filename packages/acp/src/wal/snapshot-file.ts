@@ -70,7 +70,8 @@ export class SnapshotFiles {
   #stateOf(file: number, lengthBytes: number): StoredState {
     const state = {
       lengthBytes,
-      read: () => readSnapshot(this.#pathOf(file), file),
+      read: (options?: { readonly lends?: boolean }) =>
+        readSnapshot(this.#pathOf(file), file, options?.lends ? Buffer.alloc(Math.min(lengthBytes, PIECE_BYTES)) : undefined),
       requireFile: async () => {
         const { mtimeMs, size } = await stat(this.#pathOf(file))
         if (size !== HEADER_BYTES + lengthBytes) throw walError('ERR_ACP_DAMAGED', `${this.#pathOf(file)} is not as it was written`)

@@ -27,8 +27,12 @@ export interface LogEntry {
 /** A stored state of an application, in a file or in memory. */
 export interface StoredState {
   readonly lengthBytes: number
-  /** Reads the state in pieces. @throws `ERR_ACP_DAMAGED` if it is damaged, which may show only at its end. */
-  read(): AsyncIterable<Uint8Array>
+  /**
+   * Reads the state in pieces. With `lends` they share one buffer, so each is valid only until the next one is asked for.
+   *
+   * @throws `ERR_ACP_DAMAGED` if it is damaged, which may show only at its end.
+   */
+  read(options?: { readonly lends?: boolean }): AsyncIterable<Uint8Array>
   /** Resolves with the time at which its file was written. @throws `ENOENT`, or `ERR_ACP_DAMAGED` if that is cut. */
   requireFile?(): Promise<number>
   /** Deletes the state. Call it when no log refers to it and nobody reads it. Otherwise it stays until the log is opened again. */

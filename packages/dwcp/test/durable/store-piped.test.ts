@@ -54,6 +54,15 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout
     }
   })
 
+  test('fills a memory in one copy, since the system gives huge pages only to a long one', async () => {
+    await using store = await openStore()
+    await (await store.restore(unread, { id: 'w', epoch: 1, path: await backUp() })).close()
+    Object.assign(pipes, { copiedBytes: 0, copies: 0 })
+    await store.recover('w', 2)
+    expect(pipes.copiedBytes).toBeGreaterThan(VALUE_BYTES)
+    expect(pipes.copies).toBe(1)
+  })
+
   test('is written to a file by a pipe, with the bytes of its stream', async () => {
     await using store = await openStore()
     const workload = await started(store.restore(unread, { id: 'w', epoch: 1, path: await backUp() }))
@@ -77,13 +86,16 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout
     await inspectCheckpoint(Readable.from([found]))
   })
 
-  test('replaces the state of a running program through pipes, unless a page of its file has changed', async () => {
+  test('replaces the state of a running program in one pass through pipes, unless a page of its file has changed', async () => {
     const filePath = await backUp()
     await using store = await openStore()
     const workload = await run(store)
     const revert = () => workload.revert(() => ({ ...unread, filePath }), { isFromBackup: true })
+    await inspectCheckpoint({ ...unread, filePath })
+    const onePassBytes = pipes.copiedBytes
+    expect(onePassBytes).toBeGreaterThan(VALUE_BYTES)
     await revert()
-    expect(pipes.copiedBytes).toBeGreaterThan(2 * VALUE_BYTES)
+    expect(pipes.copiedBytes).toBe(2 * onePassBytes)
     await flipByte(filePath, VALUES[3] as Buffer)
     await expect(revert()).rejects.toThrow('the memory does not have the digest')
     for (const [index, value] of VALUES.entries()) {

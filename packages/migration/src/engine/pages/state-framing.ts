@@ -12,6 +12,7 @@ export function frameHeader(frame: Uint8Array): Uint8Array {
 /**
  * Splits a byte stream into its frames, in whatever pieces it arrives.
  * @param onCopied - Gets each piece that was wholly copied into a longer frame, and is no longer read.
+ * @param allocate - Gives the room for a frame that lies in several pieces.
  * @throws `ERR_MIGRATION_PROTOCOL` if a frame is longer than `maxFrameBytes`, or the first one longer than `maxFirstBytes` (before
  * memory is taken for it), or if the stream ends inside a frame.
  */
@@ -20,6 +21,7 @@ export async function* readFrames(
   maxFrameBytes: number,
   maxFirstBytes: number = maxFrameBytes,
   onCopied?: (piece: Uint8Array) => void,
+  allocate: (lengthBytes: number) => Uint8Array = (lengthBytes) => new Uint8Array(lengthBytes),
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let limitBytes = maxFirstBytes
   const header = new Uint8Array(LENGTH_BYTES)
@@ -45,7 +47,7 @@ export async function* readFrames(
         yield piece.subarray(at, at + length)
       } else {
         if (at === piece.length) break
-        frame ??= new Uint8Array(length)
+        frame ??= allocate(length)
         const part = piece.subarray(at, at + left)
         frame.set(part, frameFilled)
         frameFilled += part.length

@@ -3,6 +3,7 @@ import { checkIterable, LinkedAbort, untilAborted } from '@dwcp/base'
 import type { RunSender, StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { hasFileHashes } from '@dwcp/native-rdma/pipe'
+import { PIPED_PAGES } from '../../engine/pages/page-lists.js'
 import { invalidState } from '../errors.js'
 import { canRenumber } from '../worker/rewinding.js'
 import { partsOfFile, pipedPath } from './checkpoint-file.js'
@@ -11,7 +12,7 @@ import { writeCheckpoint } from './checkpoint-writer.js'
 import type { CheckpointSummary } from './durable-types.js'
 import type { LocalDisk } from './local-disk.js'
 import { MemoryDigest } from './memory-digest.js'
-import { isWorthPiping } from './piped-pages.js'
+import { isWorthPiping, type PipedPages } from './piped-pages.js'
 
 /** Takes the bytes of a checkpoint, in one of the ways that they offer. */
 export type CheckpointSink = (bytes: StoredBytes) => Promise<void>
@@ -22,10 +23,10 @@ export async function inspectCheckpoint(bytes: StoredBytes): Promise<CheckpointS
   return summaryOf(wholeParts(bytes, new MemoryDigest(await loadHash())))
 }
 
-/** The parts of a whole checkpoint, which are verified as they are read. @param isPiped - As for `partsOfFile`. */
-export async function* wholeParts(bytes: StoredBytes, digest: MemoryDigest, isPiped?: () => boolean): AsyncGenerator<CheckpointPart> {
+/** The parts of a whole checkpoint, which are verified as they are read. */
+export async function* wholeParts(bytes: StoredBytes, digest: MemoryDigest, pipedPages?: PipedPages): AsyncGenerator<CheckpointPart> {
   const path = await pipedPath(bytes.filePath)
-  yield* whole(digest.verify(path === undefined ? decodeParts(bytes) : partsOfFile(path, undefined, isPiped)))
+  yield* whole(digest.verify(path === undefined ? decodeParts(bytes) : partsOfFile(path, undefined, pipedPages)))
 }
 
 /** Reads all parts, so that they are verified, and returns the last. */
@@ -54,17 +55,17 @@ export async function summaryOf(parts: AsyncIterable<CheckpointPart>): Promise<C
 /** Gives the last checkpoint of a disk to `sink`, until one of the signals aborts. */
 export async function lendCheckpoint(disk: LocalDisk, sink: CheckpointSink, signals: readonly (AbortSignal | undefined)[]): Promise<void> {
   using ending = new LinkedAbort(...signals)
-  let isPiped = false
-  const parts = disk.read(true, () => isPiped)
+  let pipedPages = 0
+  const parts = disk.read(true, () => pipedPages)
   async function* writeTo(path: string): AsyncGenerator<number> {
-    isPiped = true
+    pipedPages = PIPED_PAGES
     for await (const finalBytes of writeCheckpoint(path, parts)) {
       ending.signal.throwIfAborted()
       yield finalBytes
     }
   }
   const sendThrough = (pipe: RunSender): AsyncIterable<Uint8Array> => {
-    isPiped = true
+    pipedPages = PIPED_PAGES
     return untilAborted(encodeParts(parts, pipe), ending.signal)
   }
   const bytes = untilAborted(encodeParts(parts), ending.signal)

@@ -6,9 +6,18 @@ import { createFileHash, type FileExtent, fileSource, hasFileHashes } from '@dwc
 import { fileRefusal } from '../../engine/pages/file-refusal.js'
 import { PAGE_BYTES, PIPED_PAGES } from '../../engine/pages/page-lists.js'
 import { invalidState } from '../errors.js'
+import { frameBuffer } from '../module/buffers.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
-import { type CheckpointPart, type CheckpointState, decodePart, MAX_MEMORY_BYTES, maxPartBytes, peekPages } from './checkpoint-format.js'
-import { checkpointRefusal, isWorthPiping, pipedParts } from './piped-pages.js'
+import {
+  type CheckpointPart,
+  type CheckpointState,
+  decodePart,
+  LENGTH_BYTES,
+  MAX_MEMORY_BYTES,
+  maxPartBytes,
+  peekPages,
+} from './checkpoint-format.js'
+import { checkpointRefusal, isWorthPiping, type PipedPages, pipedParts } from './piped-pages.js'
 
 interface Frame {
   /** Its first bytes. */
@@ -17,7 +26,6 @@ interface Frame {
   readonly lengthBytes: number
 }
 
-const LENGTH_BYTES = 4
 /** Has the length of a part, and all that precedes the content of its pages. */
 const HEAD_BYTES = 2048
 
@@ -36,35 +44,39 @@ export function sha256OfFile(descriptor: number, signal: AbortSignal): FileHash 
  * Reads the parts of a whole checkpoint from a file, and leaves long ranges of pages there for a pipe. The checksums of those parts are not
  * computed, so the reader must verify the digest of the memory.
  *
- * @param isPiped - Says whether the reader can use a pipe. It is asked when the module has been taken.
  * @throws `ERR_MIGRATION_STATE_INVALID`
  */
-export async function* partsOfFile(path: string, limits?: WasmLimits, isPiped = (): boolean => true): AsyncGenerator<CheckpointPart> {
+export async function* partsOfFile(
+  path: string,
+  limits?: WasmLimits,
+  pipedPages: PipedPages = () => PIPED_PAGES,
+): AsyncGenerator<CheckpointPart> {
   await using file = await open(path, 'r')
   const maxMemoryBytes = limits?.maxMemoryBytes ?? MAX_MEMORY_BYTES
+  const allocate = frameBuffer()
   const extents: FileExtent[] = []
   const gathered: number[] = []
   const flush = (): Iterable<CheckpointPart> =>
-    pipedParts(fileSource(file.fd, extents.splice(0), checkpointRefusal), Uint32Array.from(gathered.splice(0)))
+    pipedParts(fileSource(file.fd, extents.splice(0), checkpointRefusal), Uint32Array.from(gathered.splice(0)), pipedPages())
   for await (const { head, lengthBytes, startBytes } of framesOf(file, limits)) {
     const { pages = [], atBytes = 0 } = peekPages(head, maxMemoryBytes) ?? {}
     const firstPage = pages[0] ?? 0
-    const isRange = pages.at(-1) === firstPage + pages.length - 1 && lengthBytes === atBytes + pages.length * PAGE_BYTES && isPiped()
-    if (!isRange || firstPage <= (gathered.at(-1) ?? -1) || gathered.length >= PIPED_PAGES) yield* flush()
+    const isRange = pages.at(-1) === firstPage + pages.length - 1 && lengthBytes === atBytes + pages.length * PAGE_BYTES && pipedPages() > 0
+    if (!isRange || firstPage <= (gathered.at(-1) ?? -1) || gathered.length >= pipedPages()) yield* flush()
     if (isRange) {
       extents.push({ firstPage, offsetBytes: startBytes + atBytes })
       gathered.push(...pages)
-    } else yield decodePart(await read(file, startBytes, lengthBytes), maxMemoryBytes)
+    } else yield decodePart(await read(file, startBytes, allocate(lengthBytes)), maxMemoryBytes)
   }
   yield* flush()
 }
 
 /** Reads the state with which a checkpoint ends, and verifies nothing before it. @throws `ERR_MIGRATION_STATE_INVALID` */
-export async function stateOfFile(path: string, limits: WasmLimits): Promise<CheckpointState> {
+export async function stateOfFile(path: string, limits?: WasmLimits): Promise<CheckpointState> {
   await using file = await open(path, 'r')
   let last: Frame | undefined
   for await (const frame of framesOf(file, limits)) last = frame
-  const part = last && decodePart(await read(file, last.startBytes, last.lengthBytes), limits.maxMemoryBytes)
+  const part = last && decodePart(await read(file, last.startBytes, Buffer.allocUnsafe(last.lengthBytes)), limits?.maxMemoryBytes)
   if (part?.kind !== 'state') throw invalidState('a checkpoint ends early')
   return part.state
 }
@@ -73,7 +85,7 @@ async function* framesOf(file: FileHandle, limits: WasmLimits | undefined): Asyn
   const { size } = await file.stat()
   const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : maxPartBytes(limits)
   for (let at = 0; at < size;) {
-    const head = await read(file, at, HEAD_BYTES)
+    const head = await read(file, at, Buffer.allocUnsafe(HEAD_BYTES))
     const lengthBytes = head.length < LENGTH_BYTES ? size : head.readUInt32BE()
     const startBytes = at + LENGTH_BYTES
     at = startBytes + lengthBytes
@@ -82,7 +94,6 @@ async function* framesOf(file: FileHandle, limits: WasmLimits | undefined): Asyn
   }
 }
 
-async function read(file: FileHandle, atBytes: number, lengthBytes: number): Promise<Buffer> {
-  const bytes = Buffer.allocUnsafe(lengthBytes)
+async function read(file: FileHandle, atBytes: number, bytes: Buffer): Promise<Buffer> {
   return bytes.subarray(0, await readInto(file, atBytes, bytes))
 }

@@ -8,6 +8,7 @@ import { frameHeader, readFrames } from '../../engine/pages/state-framing.js'
 import { Count, Name, Reason } from '../../engine/parser.js'
 import { maxHostStateBytes } from '../driver/wasm-target.js'
 import { invalidState } from '../errors.js'
+import { frameBuffer } from '../module/buffers.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
 import { sharedModule } from '../module/shared-modules.js'
 import type { Failures } from '../worker/recorder.js'
@@ -62,6 +63,8 @@ export type CheckpointPart =
 const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5, piped: 7, 'module-name': 8 } as const
 /** The state of a stopped program has a kind of its own, so that former versions, which would run the program, cannot read it. */
 const STOPPED_STATE_KIND = 6
+/** In a file or a stream, a part follows its length. */
+export const LENGTH_BYTES = 4
 /** A part begins with the CRC-32 of its other bytes. */
 export const CRC_BYTES = 4
 /** The most memory that WebAssembly can address. */
@@ -80,11 +83,18 @@ const State = v.object({
 })
 
 export function encodePart(part: CheckpointPart): Uint8Array {
-  const head = new ByteWriter().u8(part.kind === 'state' && part.state.profile.stoppedBy ? STOPPED_STATE_KIND : KINDS[part.kind])
-  const body = writeFields(head, part) ?? new Uint8Array(0)
-  const frame = Buffer.concat([new Uint8Array(CRC_BYTES), head.finish(), body])
-  frame.writeUInt32BE(crc32(frame.subarray(CRC_BYTES)))
-  return frame
+  return Buffer.concat(lendPart(part)).subarray(LENGTH_BYTES)
+}
+
+/** Gives a part behind its length, and copies none of its large bytes. So the last piece is valid only as long as the part. */
+export function lendPart(part: CheckpointPart): readonly Uint8Array[] {
+  const fields = new ByteWriter().u8(part.kind === 'state' && part.state.profile.stoppedBy ? STOPPED_STATE_KIND : KINDS[part.kind])
+  const body = writeFields(fields, part)
+  const head = Buffer.concat([new Uint8Array(LENGTH_BYTES + CRC_BYTES), fields.finish()])
+  const check = crc32(head.subarray(LENGTH_BYTES + CRC_BYTES))
+  head.writeUInt32BE(head.length - LENGTH_BYTES + (body?.length ?? 0))
+  head.writeUInt32BE(body?.length ? crc32(body, check) : check, LENGTH_BYTES)
+  return body?.length ? [head, body] : [head]
 }
 
 /** @returns the large bytes that follow the fields, if the part has any. */
@@ -202,7 +212,8 @@ export async function* decodeParts(
   receive?: ReceiveRun,
 ): AsyncGenerator<CheckpointPart> {
   const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : maxPartBytes(limits)
-  for await (const frame of readFrames(bytes, maxBytes)) yield decodePart(frame, limits?.maxMemoryBytes, receive)
+  for await (const frame of readFrames(bytes, maxBytes, maxBytes, undefined, frameBuffer()))
+    yield decodePart(frame, limits?.maxMemoryBytes, receive)
 }
 
 export const maxPartBytes = (limits: WasmLimits): number => limits.maxModuleBytes + maxHostStateBytes(limits)

@@ -4,9 +4,8 @@ import { writeAll } from '@dwcp/base'
 import { createFileHash, type FileExtent, fileSink } from '@dwcp/native-rdma/pipe'
 import { BATCH_PAGES, PAGE_BYTES, PIPED_PAGES, pageRange } from '../../engine/pages/page-lists.js'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
-import { frameHeader } from '../../engine/pages/state-framing.js'
 import { invalidState } from '../errors.js'
-import { type CheckpointPart, CRC_BYTES, decodeParts, encodePart } from './checkpoint-format.js'
+import { type CheckpointPart, CRC_BYTES, decodeParts, encodePart, LENGTH_BYTES, lendPart } from './checkpoint-format.js'
 import { checkpointRefusal } from './piped-pages.js'
 
 /** A `pages` part whose content a pipe writes, at `offsetBytes`. */
@@ -15,8 +14,6 @@ interface PlannedPart extends FileExtent {
   readonly head: Buffer
   readonly endBytes: number
 }
-
-const LENGTH_BYTES = 4
 
 /**
  * Writes a whole checkpoint to an empty file, with the bytes that `encodeParts` gives without a pipe. The piped parts must have all pages
@@ -33,10 +30,10 @@ export async function* writeCheckpoint(path: string, parts: AsyncIterable<Checkp
   for await (const part of parts) {
     if (part.kind !== 'piped') {
       if (opened !== undefined) throw outOfOrder()
-      const frame = encodePart(part)
-      await writeAll(file, frameHeader(frame), finalBytes)
-      await writeAll(file, frame, finalBytes + LENGTH_BYTES)
-      finalBytes += LENGTH_BYTES + frame.length
+      for (const piece of lendPart(part)) {
+        await writeAll(file, piece, finalBytes)
+        finalBytes += piece.length
+      }
       yield finalBytes
       continue
     }

@@ -1,6 +1,7 @@
 import { Notifier, sleep, unlessAborted } from '@dwcp/base'
 import type { AddDiskOptions, DiskContent, LogRecord } from '@dwcp/interface'
 import { isDwcpError, systemClock } from '@dwcp/interface'
+import { PIPED_PAGES } from '../../engine/pages/page-lists.js'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
@@ -212,7 +213,7 @@ export class DiskSet {
     // Beside a memory that is worth a pipe, the module does not count.
     const send = async (isWhole: boolean, pipe?: PeerPipe, mayName = !pipe && replica.disk.findsModules): Promise<void> => {
       let hasNamed = false
-      const parts = this.#local.read(isWhole, () => pipe !== undefined)
+      const parts = this.#local.read(isWhole, () => (pipe === undefined ? 0 : PIPED_PAGES))
       const bytes = encodeParts(mayName ? namingModule(parts, () => (hasNamed = true)) : parts, pipe)
       try {
         signal.throwIfAborted()

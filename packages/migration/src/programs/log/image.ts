@@ -6,13 +6,12 @@ import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../../engine/pages/page-list
 import { frameHeader } from '../../engine/pages/state-framing.js'
 import { invalidState } from '../errors.js'
 import { batchBuffers, readSharedModule } from '../module/buffers.js'
-import { type CheckpointPart, type CheckpointState, decodePart, encodePart, type ImageLayout } from './checkpoint-format.js'
-import { checkpointRefusal, type PipedPart, pipedParts } from './piped-pages.js'
+import { type CheckpointPart, type CheckpointState, decodePart, encodePart, type ImageLayout, LENGTH_BYTES } from './checkpoint-format.js'
+import { checkpointRefusal, type PipedPages, type PipedPart, pipedParts } from './piped-pages.js'
 
 /** An image is synced after so many bytes. Otherwise the log, which uses the same disk, could have to wait for a gigabyte. */
 const SYNC_BYTES = 8 << 20
 const BATCH_BYTES = BATCH_PAGES * PAGE_BYTES
-const LENGTH_BYTES = 4
 
 export const memoryStartOf = (moduleBytes: number): number => Math.ceil(moduleBytes / PAGE_BYTES) * PAGE_BYTES
 
@@ -78,10 +77,12 @@ export class Image implements AsyncDisposable {
   }
 
   /** Reads the module and so much of the memory. The bytes of pages are valid until the next part is asked for. */
-  async *read(memoryBytes: number, laterModule: Uint8Array | undefined, isPiped: () => boolean): AsyncGenerator<CheckpointPart> {
+  async *read(memoryBytes: number, laterModule: Uint8Array | undefined, pipedPages: PipedPages): AsyncGenerator<CheckpointPart> {
     yield { kind: 'module', module: laterModule ?? (await readSharedModule(this.#file, this.#moduleBytes)) }
-    if (isPiped())
-      return yield* pipedParts(fileSource(this.#file.fd, this.#startBytes, checkpointRefusal), pageRange(0, memoryBytes / PAGE_BYTES))
+    if (pipedPages() > 0) {
+      const source = fileSource(this.#file.fd, this.#startBytes, checkpointRefusal)
+      return yield* pipedParts(source, pageRange(0, memoryBytes / PAGE_BYTES), pipedPages())
+    }
     const buffer = batchBuffers.take()
     for (let at = 0; at < memoryBytes; at += BATCH_BYTES) {
       const bytes = await this.#read(this.#startBytes + at, Math.min(BATCH_BYTES, memoryBytes - at), buffer)

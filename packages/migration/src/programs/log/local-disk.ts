@@ -15,11 +15,12 @@ import {
   decodeParts,
   encodeParts,
   type ImageLayout,
+  lendPart,
 } from './checkpoint-format.js'
 import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js'
 import { Image, memoryStartOf } from './image.js'
 import { endsOf } from './log-records.js'
-import type { PipedPart } from './piped-pages.js'
+import type { PipedPages, PipedPart } from './piped-pages.js'
 import { namesOf, type PageWatcher, requireFiles, type Stored, type StoredFiles } from './stored-check.js'
 import type { StoredSnapshot, WorkloadLog } from './write-ahead-log.js'
 
@@ -206,23 +207,19 @@ export class LocalDisk {
     }
   }
 
-  /**
-   * Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile.
-   *
-   * @param isPiped - Says whether the pages of the image are left to a pipe. It is asked when the module has been taken.
-   */
-  async *read(isWhole: boolean, isPiped = (): boolean => false): AsyncGenerator<CheckpointPart> {
+  /** Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile. */
+  async *read(isWhole: boolean, pipedPages: PipedPages = () => 0): AsyncGenerator<CheckpointPart> {
     const { state, image, snapshot, base, hasModule } = this.#require()
     const name = isWhole || base === undefined || hasModule ? image.moduleName : undefined
     const module = name === undefined ? undefined : this.#checked(await readModuleFile(join(this.#options.directory, name)), state)
     if (isWhole || base === undefined) {
       await using file = await Image.open(this.#options.directory, image, 'r')
-      yield* file.read(image.memoryBytes, module, isPiped)
+      yield* file.read(image.memoryBytes, module, pipedPages)
     } else {
       yield { kind: 'base', digest: base }
       if (module !== undefined) yield { kind: 'module', module }
     }
-    for await (const part of decodeParts(snapshot.read())) if (part.kind === 'pages') yield part
+    for await (const part of decodeParts(snapshot.read({ lends: true }))) if (part.kind === 'pages') yield part
     yield { kind: 'state', state }
   }
 
@@ -272,7 +269,7 @@ export class LocalDisk {
   async #readSnapshot(snapshot: StoredSnapshot): Promise<Stored> {
     let image: ImageLayout | undefined
     let base: string | undefined
-    for await (const part of decodeParts(snapshot.read())) {
+    for await (const part of decodeParts(snapshot.read({ lends: true }))) {
       if (part.kind === 'image') image = part.image
       if (part.kind === 'base') base = part.digest
       if (part.kind === 'state' && image !== undefined) return { state: part.state, image, snapshot, base }
@@ -311,12 +308,15 @@ export class LocalDisk {
       yield* parts
     }
     const body = new CheckpointBody(rest())
-    const stored = async function* (): AsyncGenerator<CheckpointPart> {
-      yield { kind: 'image', image }
-      yield { kind: 'base', digest: base }
-      yield* body
+    const stored = async function* (): AsyncGenerator<Uint8Array> {
+      yield* lendPart({ kind: 'image', image })
+      yield* lendPart({ kind: 'base', digest: base })
+      for await (const part of body) {
+        if (part.kind === 'piped') throw new TypeError('only a whole checkpoint may come through a pipe')
+        yield* lendPart(part)
+      }
     }
-    const snapshot = await health.guard(() => log.store(encodeParts(stored())))
+    const snapshot = await health.guard(() => log.store(stored()))
     try {
       const { state } = body
       if (module !== undefined) await health.guard(() => modules.add(String(moduleName), module).then(() => syncDirectory(directory)))
@@ -343,7 +343,7 @@ export class LocalDisk {
     // Memory that has grown must read as zeros, and not as the state with which a new image ends.
     await file.resize(image.memoryBytes)
     if (state.memoryBytes > image.memoryBytes) await file.resize(state.memoryBytes)
-    for await (const part of decodeParts(snapshot.read())) {
+    for await (const part of decodeParts(snapshot.read({ lends: true }))) {
       if (part.kind !== 'pages') continue
       for (const watcher of this.#watchers) watcher(part.pages, part.bytes)
       await file.writePages(part.pages, part.bytes)

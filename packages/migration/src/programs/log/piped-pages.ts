@@ -17,12 +17,21 @@ export interface PipedPart {
   readonly carry: (sink: PageSink | undefined) => AsyncIterable<RunResult>
 }
 
+/** Says how many pages a reader takes in one piped part, or 0 if it can use no pipe. It is asked when the module has been taken. */
+export type PipedPages = () => number
+
+/**
+ * The pages of a part that fills a memory, which make 256 MiB. The system is asked for huge pages only well into a part, and small ones
+ * cost several times as much.
+ */
+export const FILLING_PAGES: number = 1 << 16
+
 /** Whether a pipe carries so many bytes on this host. Fewer than those of one part are not worth its threads. */
 export const isWorthPiping = (lengthBytes: number): boolean => lengthBytes >= PIPED_PAGES * PAGE_BYTES && pipeBackend().kind === 'native'
 
-export function* pipedParts(source: PageSource, all: Uint32Array): Generator<PipedPart> {
-  for (let first = 0; first < all.length; first += PIPED_PAGES) {
-    const pages = all.subarray(first, first + PIPED_PAGES)
+export function* pipedParts(source: PageSource, all: Uint32Array, partPages: number = PIPED_PAGES): Generator<PipedPart> {
+  for (let first = 0; first < all.length; first += partPages) {
+    const pages = all.subarray(first, first + partPages)
     const lengthBytes = ((pages.at(-1) ?? 0) + 1) * PAGE_BYTES
     yield { kind: 'piped', lengthBytes, local: { source, pages }, carry: (sink) => copyRuns(source, sink, { pages }) }
   }

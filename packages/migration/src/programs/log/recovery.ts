@@ -17,7 +17,7 @@ import { Instance, type Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
-import { isWorthPiping } from './piped-pages.js'
+import { FILLING_PAGES, isWorthPiping } from './piped-pages.js'
 
 const MAX_STACK_MB = 512
 
@@ -55,9 +55,9 @@ export async function recover(
 ): Promise<Instance> {
   const { program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
-  let isPiped = false
+  let pipedPages = 0
   const digest = new MemoryDigest(runtime.hash)
-  const parts = digest.verify(disk.read(true, () => isPiped))
+  const parts = digest.verify(disk.read(true, () => pipedPages))
   try {
     const first = await parts.next()
     if (first.done || first.value.kind !== 'module' || programDigest(first.value.module) !== program)
@@ -65,7 +65,7 @@ export async function recover(
     const image = checkModule(first.value.module, maxMemoryBytes, { skipsCode }).sleeps && !isCopy ? disk.imageFile : undefined
     const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
     await instance.load({ seed: 0, restoring: true, memoryBytes, image })
-    isPiped = isWorthPiping(memoryBytes) && (image !== undefined || (await thread.call('lend', 0)) !== undefined)
+    if (isWorthPiping(memoryBytes) && (image !== undefined || (await thread.call('lend', 0)) !== undefined)) pipedPages = FILLING_PAGES
     await fillMemory(thread, parts, (image?.memoryBytes ?? 0) / PAGE_BYTES)
     if (image !== undefined) await thread.call('expect', digest.hashes)
     const state = decodeHostState(host, profile.limits)

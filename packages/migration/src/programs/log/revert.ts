@@ -6,9 +6,10 @@ import { checkModule } from '../module/module-check.js'
 import { decodeHostState } from '../worker/host-state.js'
 import { newSeeds } from '../worker/rewinding.js'
 import { stateOf, wholeParts } from './checkpoint-copies.js'
+import { pipedPath, stateOfFile } from './checkpoint-file.js'
 import { Instance } from './instance.js'
 import { MemoryDigest } from './memory-digest.js'
-import { isWorthPiping } from './piped-pages.js'
+import { FILLING_PAGES, isWorthPiping } from './piped-pages.js'
 import { fillMemory } from './recovery.js'
 import type { Change, Successor } from './upgrade.js'
 
@@ -24,11 +25,14 @@ export async function predecessorOf(
   checkpoint: () => StoredBytes,
   { isFromBackup, log, profile, runtime }: Change & { readonly isFromBackup?: boolean },
 ): Promise<Successor> {
-  const state = await stateOf(wholeParts(checkpoint(), new MemoryDigest(runtime.hash)))
+  const bytes = checkpoint()
+  const path = await pipedPath(bytes.filePath)
+  // A file need not be read to its end, and the loading verifies it.
+  const state = await (path === undefined ? stateOf(wholeParts(bytes, new MemoryDigest(runtime.hash))) : stateOfFile(path))
   if (!isFromBackup && state.profile.life !== profile.life) throw invalidState('the checkpoint is of another workload')
   const { memoryBytes } = state
-  let isPiped = false
-  const parts = wholeParts(checkpoint(), new MemoryDigest(runtime.hash), () => isPiped)
+  let pipedPages = 0
+  const parts = wholeParts(checkpoint(), new MemoryDigest(runtime.hash), () => pipedPages)
   let next: Instance | undefined
   try {
     const first = await parts.next()
@@ -40,7 +44,7 @@ export async function predecessorOf(
     checkModule(first.value.module, maxMemoryBytes)
     next = new Instance(runtime, { id: present.workload.id, profile, module: first.value.module, maxMemoryBytes })
     await next.load({ seed: 0, restoring: true, memoryBytes })
-    isPiped = isWorthPiping(memoryBytes) && (await next.thread.call('lend', 0)) !== undefined
+    if (isWorthPiping(memoryBytes) && (await next.thread.call('lend', 0)) !== undefined) pipedPages = FILLING_PAGES
     await fillMemory(next.thread, parts)
     const payload = await runtime.firstRequestOf?.(present.workload.id, first.value.module)
     next.watch()

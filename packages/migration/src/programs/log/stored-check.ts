@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { copyRuns } from '@dwcp/native-rdma/pipe'
-import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
+import { PAGE_BYTES, PIPED_PAGES } from '../../engine/pages/page-lists.js'
 import { invalidState, wasmError } from '../errors.js'
 import { moduleBytesOf, readModuleFile } from '../module/module-files.js'
 import { type CheckpointState, decodeParts, type ImageLayout } from './checkpoint-format.js'
@@ -65,7 +65,7 @@ async function requireBytes(files: StoredFiles, hash: Hash, { pace, signal }: Co
   }
   const readSnapshot = async (stored: Stored, onBytes?: CopyCheck['pace']): Promise<void> => {
     try {
-      for await (const part of decodeParts(stored.snapshot.read())) {
+      for await (const part of decodeParts(stored.snapshot.read({ lends: true }))) {
         // The next checkpoint has put these pages into the image, and the watcher has seen them.
         if (files.current() !== stored) return
         if (part.kind === 'pages') watcher(part.pages, part.bytes)
@@ -92,7 +92,7 @@ async function requireBytes(files: StoredFiles, hash: Hash, { pace, signal }: Co
     await readSnapshot(first, pace)
     await using file = await Image.open(files.directory, image, 'r')
     const laterModule = image.moduleName === undefined ? undefined : await readModuleFile(join(files.directory, image.moduleName))
-    for await (const part of file.read(image.memoryBytes, laterModule, () => isWorthPiping(image.memoryBytes))) {
+    for await (const part of file.read(image.memoryBytes, laterModule, () => (isWorthPiping(image.memoryBytes) ? PIPED_PAGES : 0))) {
       if (part.kind === 'pages') await takeHashes(part.pages, hash.hashPages(part.bytes, PAGE_BYTES))
       if (part.kind === 'piped' && part.local !== undefined)
         for await (const run of copyRuns(part.local.source, undefined, { pages: part.local.pages, threads: 1, signal }))

@@ -3,7 +3,8 @@ import type { LogPosition, LogRecord } from '@dwcp/interface'
 /** A state that a {@link WriteAheadLog} has stored. */
 export interface StoredSnapshot {
   readonly lengthBytes: number
-  read(): AsyncIterable<Uint8Array>
+  /** With `lends`, each piece may be valid only until the next one is asked for. */
+  read(options?: { readonly lends?: boolean }): AsyncIterable<Uint8Array>
   requireFile?(): Promise<number>
   discard(): Promise<void>
 }
@@ -21,6 +22,7 @@ export interface WorkloadLog {
     readonly entries?: readonly LogRecord[]
     readonly isRepaired?: boolean
   }): Promise<void>
+  /** It is done with each piece before it asks for the next one. */
   store(pieces: AsyncIterable<Uint8Array>): Promise<StoredSnapshot>
   remove(): Promise<void>
 }

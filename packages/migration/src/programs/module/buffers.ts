@@ -14,6 +14,16 @@ const MODULE_BYTES = 4 << 20
 export const batchBuffers: BufferPool = new BufferPool(BATCH_PAGES * PAGE_BYTES, 4)
 const moduleBuffers = new BufferPool(MODULE_BYTES, 1)
 
+/** Gives room for one frame after the other, each of which is valid until the next. */
+export function frameBuffer(): (lengthBytes: number) => Buffer {
+  let buffer = Buffer.alloc(0)
+  return (lengthBytes) => {
+    // The numbers of pages make full frames differ a little in their lengths.
+    if (buffer.length < lengthBytes) buffer = Buffer.allocUnsafeSlow(lengthBytes + PAGE_BYTES)
+    return buffer.subarray(0, lengthBytes)
+  }
+}
+
 /** Reads the module with which a file begins. @throws `ERR_MIGRATION_STATE_INVALID` */
 export async function readSharedModule(file: FileHandle, lengthBytes: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(lengthBytes <= MODULE_BYTES ? moduleBuffers.take() : new ArrayBuffer(lengthBytes), 0, lengthBytes)

@@ -44,7 +44,7 @@ export async function loadObjects(checkpoint: AsyncIterable<Uint8Array>, options
   let module: Uint8Array = new Uint8Array(0)
   let writing: Promise<unknown> | undefined
   try {
-    for await (const part of wholeParts(checkpoint, digest, () => false)) {
+    for await (const part of wholeParts(checkpoint, digest, () => 0)) {
       if (part.kind === 'module') {
         module = part.module
         if (moduleTraits(module).source === undefined)

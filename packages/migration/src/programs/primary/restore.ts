@@ -6,6 +6,7 @@ import { type CheckpointPart, type CheckpointState, decodeParts, encodeParts } f
 import type { Instance, Runtime } from '../log/instance.js'
 import type { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
+import type { PipedPages } from '../log/piped-pages.js'
 import { recover } from '../log/recovery.js'
 import { checkModule } from '../module/module-check.js'
 import { decodeHostState, encodeHostState } from '../worker/host-state.js'
@@ -116,8 +117,8 @@ async function loadFile(
   { isFromBackup, reborn }: { readonly isFromBackup: boolean; readonly reborn: ReturnType<typeof rebirth> },
 ): Promise<{ readonly instance: Instance; readonly state: CheckpointState } | undefined> {
   const state = reborn(await stateOfFile(path, runtime.limits))
-  const read = (_isWhole: boolean, isPiped?: () => boolean): AsyncGenerator<CheckpointPart> =>
-    whole(partsOfFile(path, runtime.limits, isPiped))
+  const read = (_isWhole: boolean, pipedPages?: PipedPages): AsyncGenerator<CheckpointPart> =>
+    whole(partsOfFile(path, runtime.limits, pipedPages))
   const parts = read(true)
   const { value: first }: { value?: CheckpointPart } = await parts.next()
   await parts.return(undefined)

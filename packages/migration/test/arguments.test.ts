@@ -25,6 +25,7 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['customSection', 'module', () => migration.customSection(wrong('kv'), 'name')],
   ['moduleTraits', 'module', () => migration.moduleTraits(wrong('kv'))],
   ['planMigrations', 'next', () => migration.planMigrations(bytes, wrong('kv'))],
+  ['findChangedVariables', 'former', () => migration.findChangedVariables(wrong('kv'), new Uint8Array(0), new ArrayBuffer(0))],
   ['instantiateSleepers', 'module', () => migration.instantiateSleepers(wrong('kv'), {})],
   ['laneName', 'client', () => migration.laneName(wrong(undefined), 1)],
   ['laneName', 'lane', () => migration.laneName('a', Number.NaN)],

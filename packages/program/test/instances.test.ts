@@ -215,7 +215,10 @@ describe('an instance of which a library keeps a part', async () => {
   })
 
   test('keeps its class if a minifier has given a function the same name, as in the durations of dayjs', () => {
-    expect(after(plain, 'this.value = lines.duration(5)', plain).call('run', 'return this.value.double()')).toBe(10)
+    const host = new Host(plain)
+    host.call('run', 'this.value = lines.duration(5)')
+    expect(host.logged).toEqual([])
+    expect(host.upgrade(plain).call('run', 'return this.value.double()')).toBe(10)
   })
 
   test('is not converted as a whole if its items have no end', () => {

@@ -184,7 +184,7 @@ export function findUnfit(object: Fields): Search {
 function judged(family: Family): Judged {
   const { name, origin, lost, privateKeys, transient } = family
   if (lost !== undefined || origin === undefined) return family
-  const Class = resolve([String(name), origin])
+  const Class = resolve([String(name), origin], true)
   const what = `an instance of ${name}`
   if (Class === undefined && origin.hasWeakData) return { ...family, lost: `${what} with data in a WeakMap` }
   if (Class === undefined) return { ...family, lost: what, remedy: 'declare its class at the top level under a name of its own' }

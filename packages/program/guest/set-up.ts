@@ -10,6 +10,8 @@ export interface Step {
   readonly before: Step | undefined
   /** The frames of the user's code that has begun to wait. */
   readonly site: string
+  /** When the wait ends, counted from the constructor. Effects count as taking no time. */
+  readonly afterMs: number
   /** Whether it is a loop or a deadline, and so no set-up. */
   isWork: boolean
   /** The fields that were changed when the wait ended, with their new values. It is absent where that is not known. */
@@ -33,7 +35,7 @@ export function construct<Made extends object>(make: () => Made): Made {
   const outer = present
   const made: Step['made'] = {}
   turn.call = undefined
-  present = { made, before: undefined, site: '', isWork: false }
+  present = { made, before: undefined, site: '', afterMs: 0, isWork: false }
   constructing.depth++
   try {
     const object = make()
@@ -52,6 +54,9 @@ export function isUpgrading(): boolean {
   return host(IS_ENTERING) === 1
 }
 
+/** When a timer that is set now is due, counted from the constructor from which the running code follows. */
+export const afterConstructorMs = (delayMs: number): number | undefined => present && present.afterMs + delayMs
+
 /** Call this when code begins to wait for an effect, or for a timer of `delayMs`. */
 export function beginStep(delayMs?: number): Step | undefined {
   if (present === undefined) return undefined
@@ -68,7 +73,7 @@ export function beginStep(delayMs?: number): Step | undefined {
   const round = chain.slice(0, site === '' ? 0 : chain.findIndex((step) => step.site.startsWith(site)) + 1)
   for (const step of round) step.isWork = true
   if (round.length > 0) return undefined
-  steps.push({ made: present.made, before: present, site, isWork })
+  steps.push({ made: present.made, before: present, site, afterMs: present.afterMs + (delayMs ?? 0), isWork })
   return steps.at(-1)
 }
 

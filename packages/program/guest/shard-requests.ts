@@ -14,6 +14,7 @@ import { rewind } from './rewind.js'
 import { links } from './sockets/links.js'
 import { dropLink } from './sockets/sessions.js'
 import { serveOrder } from './sockets/socket-requests.js'
+import { hastenTimer } from './timers.js'
 import { hasTimerOfSetUp, methodsAtWork, upgradeRules } from './upgrade/work.js'
 
 /** Whether readers wait in the shard for a feed of this object. */
@@ -46,6 +47,7 @@ const REQUESTS: Readonly<Record<string, (...values: never[]) => string | void>> 
   rules: () => JSON.stringify(upgradeRules()),
   atWork: (upgradedMs: number) => JSON.stringify(methodsAtWork(upgradedMs)),
   setsUp: () => String(hasTimerOfSetUp()),
+  hasten: (lastedMs: number, atMs: number) => String(hastenTimer(lastedMs, atMs)),
   reads: checkReads,
   order: serveOrder,
   unlink(id: string, silentSweeps: number) {

@@ -2,7 +2,7 @@ import TinyQueue from 'tinyqueue'
 import { afterAnswer, blame, checkStarted, drain, type Held, isGone, type Owner, runAs, turn, waiting } from './calls.js'
 import { clock, steadyMs } from './clock.js'
 import { host, WAKE } from './host.js'
-import { beginStep, constructing, resumeStep, type Step } from './set-up.js'
+import { afterConstructorMs, beginStep, constructing, resumeStep, type Step } from './set-up.js'
 
 export interface Timer {
   readonly id: number
@@ -15,6 +15,8 @@ export interface Timer {
   readonly step: Step | undefined
   /** Is called when the timer has been dropped. */
   readonly onDropped: (() => void) | undefined
+  /** When it is due, counted from the constructor from which it follows. A loop and an interval have this only in their first round. */
+  setUpMs: number | undefined
   /** A time of day, and the clock's lead for which that was reckoned. */
   dueMs: number
   leadMs: number
@@ -50,14 +52,14 @@ export function setInterval(run: unknown, delayMs?: unknown, ...values: unknown[
 /** Sets a timer. The clock stands still in a slice, so a timer never fires in the slice that set it. */
 export function addTimer(
   run: () => void,
-  { owner, of, dueMs, madeMs, everyMs, call, step, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
+  { owner, of, dueMs, madeMs, everyMs, call, step, setUpMs, onDropped }: Pick<Timer, 'owner' | 'dueMs'> & Partial<Timer>,
 ): Timer {
   // An id that an upgrade has carried in a field must not be that of a new timer.
   lastId ||= Math.floor((1 + Math.random()) * 2 ** 48)
   const { leadMs } = clock
   const isRepeating = everyMs !== undefined && dueMs - Date.now() <= everyMs
   const atMs = Math.max(dueMs, Date.now() + 1) + leadMs
-  const timer = { id: ++lastId, owner, of, everyMs, call, step, onDropped, dueMs, leadMs, madeMs, isRepeating, atMs, run }
+  const timer = { id: ++lastId, owner, of, everyMs, call, step, setUpMs, onDropped, dueMs, leadMs, madeMs, isRepeating, atMs, run }
   byId.set(timer.id, timer)
   if (of !== undefined) byObject.set(of.name, (byObject.get(of.name) ?? new Set<Timer>()).add(timer))
   queue.push(timer)
@@ -96,6 +98,17 @@ export function dropTimer(id: unknown): Held | undefined {
   return timer.call
 }
 
+/** Makes the first timer that follows within `lastedMs` from the constructor due at `atMs`. @returns false if there is none. */
+export function hastenTimer(lastedMs: number, atMs: number): boolean {
+  const missed = [...byId.values()].filter(({ setUpMs }) => setUpMs !== undefined && setUpMs <= lastedMs)
+  const [first] = missed.sort((one, other) => Number(one.setUpMs) - Number(other.setUpMs) || one.id - other.id)
+  if (first === undefined) return false
+  Object.assign(first, { atMs, dueMs: atMs - clock.leadMs, leadMs: clock.leadMs, setUpMs: undefined })
+  queue = new TinyQueue([...byId.values()], earlier)
+  rewind()
+  return true
+}
+
 /** Runs the timer that is due first. An interval that is late does not catch up. */
 export function fireTimer(): void {
   const timer = queue.pop()
@@ -113,6 +126,7 @@ export function fireTimer(): void {
   else unlist(timer)
   rewind()
   if (waits) return
+  timer.setUpMs = undefined
   turn.call = timer.call
   runAs(timer.of)
   blame({ timer: timer.id })
@@ -159,13 +173,15 @@ function add(run: unknown, delay: unknown, values: unknown[], repeats: boolean):
   checkStarted('a timer')
   if (typeof run !== 'function') throw new TypeError('a timer needs a function')
   const delayMs = Math.max(1, Math.ceil(Number(delay)) || 0)
+  const step = repeats ? undefined : beginStep(delayMs)
   return addTimer(() => run(...values), {
     owner: constructing.depth > 0 ? 'constructor' : 'code',
     of: turn.owner,
     dueMs: Date.now() + delayMs,
     everyMs: repeats ? delayMs : undefined,
     call: turn.call,
-    step: repeats ? undefined : beginStep(delayMs),
+    step,
+    setUpMs: repeats ? afterConstructorMs(delayMs) : step?.afterMs,
   }).id
 }
 

@@ -5,7 +5,7 @@ import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { isLaterShard } from '../kinds/programs/calls/shards.js'
 import { loadProgram, loadStored, requireOwnCaller } from '../kinds/programs/operations/program-file.js'
-import { tryUpgrade } from '../kinds/programs/operations/upgrade-operations.js'
+import { refuseClassFor, tryUpgrade } from '../kinds/programs/operations/upgrade-operations.js'
 import { withSettings } from '../kinds/programs/settings/module-settings.js'
 import { requireMove } from '../scheduling/migration-targets.js'
 import { forEachWorkload } from './entry/each-workload.js'
@@ -99,11 +99,15 @@ export const OWNER_OPERATIONS: Operations = {
           workload,
           ...(args.isDeclared && view.supports(owner, 'declared-upgrades') && { isDeclared: true }),
         } as const
-        if (digest === undefined)
-          return { ...order, module: args.module ?? Buffer.from((await loadProgram(args, context)).module).toString('base64') }
+        const isAble = view.supports(owner, 'set-ups-of-sleepers')
+        if (digest === undefined) {
+          const module = args.module ?? Buffer.from((await loadProgram(args, context)).module).toString('base64')
+          if (!isAble) refuseClassFor(owner, workload, Buffer.from(module, 'base64'))
+          return { ...order, module }
+        }
         requireOwnCaller(context)
-        if (view.supports(owner, 'upgrades-by-digest')) return { ...order, digest }
-        throw new DwcpError('ERR_CORE_NO_IMAGE', `${owner} has an older version, which finds no module by its digest: send "module"`)
+        if (isAble) return { ...order, digest }
+        throw new DwcpError('ERR_CORE_NO_IMAGE', `${owner} has an older version, so this node has to look at the module: send "module"`)
       },
     },
     async handle(args, context) {

@@ -1,5 +1,5 @@
 // What an upgrade does with the variables of modules and with static fields. The classes run in the test kit, which asks as a node does.
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buildProgram } from '@dwcp/program'
@@ -10,12 +10,27 @@ interface Shop {
   run(step: string): unknown
 }
 
+/** The ways in which libraries keep state for their users. */
+const STORES = `export const createStore = (state) => ({ get: () => state, set: (next) => { state = next } })
+  export function memoize(f) { const memoized = function (key) { return (memoized.cache[key] ??= f(key)) }; memoized.cache = {}; return memoized }
+  export function counter() { const seen = []; function add() { return seen.push(1) } return () => add() }
+  export function signal(value) { return { get value() { return value }, set value(next) { value = next } } }
+  export class Form { '~standard' = {}; routes = []; sent = 0; fetch() { return ++this.sent } }`
+
 /** The class's `run` takes the name of one of the `steps`. */
 async function build(top: string, members: string, steps: Readonly<Record<string, string>>): Promise<Uint8Array> {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-variables-'))
   const cases = Object.entries(steps).map(([name, code]) => `case '${name}': { ${code}; return }`)
   try {
     symlinkSync(join(import.meta.dirname, '../../../program/node_modules'), join(folder, 'node_modules'))
+    mkdirSync(join(folder, 'more/node_modules/stores'), { recursive: true })
+    writeFileSync(join(folder, 'more/node_modules/stores/index.js'), STORES)
+    for (const name of ['jose', 'valibot'])
+      symlinkSync(join(import.meta.dirname, '../../node_modules', name), join(folder, 'more/node_modules', name))
+    writeFileSync(
+      join(folder, 'more/index.ts'),
+      `export * from 'stores'; export { createRemoteJWKSet } from 'jose'; export * as v from 'valibot'`,
+    )
     writeFileSync(join(folder, 'ids.ts'), 'let last = 0; export const nextId = () => ++last')
     writeFileSync(
       join(folder, 'shop.ts'),
@@ -28,7 +43,7 @@ async function build(top: string, members: string, steps: Readonly<Record<string
 }
 
 async function after(module: Uint8Array, ...steps: string[]) {
-  const program = await testProgram<Shop>(module, { onWarning() {} })
+  const program = await testProgram<Shop>(module, { onWarning() {}, fetch: async () => Response.json({ keys: [] }) })
   for (const step of steps) await program.main.run(step)
   return program
 }
@@ -120,29 +135,46 @@ describe('objects of libraries at the top level', async () => {
     const Order = z.object({ item: z.string(), more: z.array(z.email()).optional() }), app = new Hono().get('/:id', (c) => c.text('a'))
     const START = DateTime.utc(2030), END = DateTime.utc(${year}), RATE = new Decimal('0.19'), byValue = (a, b) => a - b, queue = new TinyQueue([], byValue), feed = new Feed(), tax = program('tax')
     const money = new Intl.NumberFormat('en-US'), day = new Intl.DateTimeFormat('en-US', { timeZone: 'Europe/Berlin' }), order = new Intl.Collator('en')
+    import { counter, createRemoteJWKSet, createStore, Form, memoize, signal, v } from './more/index.ts'
+    const store = createStore(0), { set: putAway } = createStore(0), square = memoize((n) => n * n), tools = { next: counter() }, level = signal(0), form = new Form()
+    const keys = createRemoteJWKSet(new URL('https://login.example/jwks')), Name = v.object({ name: v.pipe(v.string(), v.email()), age: v.optional(v.number()) })
     const encoder = new TextEncoder(), decoder = new TextDecoder(); let made`
   const STEPS = {
     use: `Order.safeParse({ item: 1, more: ['a'] }); Order.parse({ item: 'a' }); app.fetch(new Request('http://a/1')); produce({}, () => {}); RATE.times(2)
+      v.safeParse(Name, { name: 'a' }); Name['~standard'].validate({}); store.get(); level.value; z.string().describe('a').parse('a')
       money.format(5); day.format(0); ['b', 'a'].sort(order.compare); decoder.decode(encoder.encode('a')); return [START.weekday, START.toFormat('LLLL'), END.year, env.A, typeof tax.rate]`,
-    make: 'made ??= produce(() => {})',
-    push: 'queue.push(3); feed.push(4)',
-    look: 'return [queue.peek(), feed.next, END.year]',
+    made: 'made ??= produce(() => {})',
+    store: 'store.set(1)',
+    putAway: 'putAway(1)',
+    square: 'square(2)',
+    tools: 'tools.next()',
+    level: 'level.value = 1',
+    keys: 'return keys.reload().then(() => 1)',
+    app: `app.get('/late', (c) => c.text('b'))`,
+    push: 'queue.push(3); feed.push(4); form.fetch()',
+    look: 'return [queue.peek(), feed.next, END.year, form.sent]',
   }
-  const [first, second] = await Promise.all([build(top(2031), '', STEPS), build(top(2032), '', STEPS)])
+  const HIDING = ['made', 'store', 'putAway', 'square', 'tools', 'level', 'keys', 'app']
+  const [first, second, lenient] = await Promise.all([
+    build(top(2031), '', STEPS),
+    build(top(2032), '', STEPS),
+    build(top(2032), `static startsOver = ${JSON.stringify(HIDING)}`, STEPS),
+  ])
 
   test('refuse no upgrade for their own caches', async () => {
     const program = await after(first, 'use')
     expect(await program.upgrade(second)).toMatchObject({ kept: [], warnings: [] })
   })
 
-  test('start over with a warning if they are functions that were made at their first use', async () => {
-    const { warnings } = await (await after(first, 'make')).upgrade(second)
-    expect(warnings).toEqual([expect.stringContaining(`static startsOver = ['made']`)])
+  test.each(HIDING)('%s has changed inside functions, so it is refused until it may start over', async (name) => {
+    const program = await after(first, name)
+    await expect(program.upgrade(second)).rejects.toThrow(`static startsOver = ['${name}']`)
+    expect((await program.upgrade(lenient)).transient).toEqual([name])
   })
 
   test('are carried if they hold data', async () => {
     const program = await after(first, 'use', 'push')
     await program.upgrade(second)
-    expect(await program.main.run('look')).toEqual([3, 1, 2032])
+    expect(await program.main.run('look')).toEqual([3, 1, 2032, 1])
   })
 })

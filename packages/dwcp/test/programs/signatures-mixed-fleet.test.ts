@@ -38,7 +38,11 @@ test.skipIf(RELEASED === '').each([false, true])(
     await node.run(plain, { id: 'plain', durable: { replicas: 1 } })
     await eventually(() => expect(durableOf('plain')?.keepers).toHaveLength(2))
     await expect(node.upgrade('plain', signing)).rejects.toMatchObject(TOO_OLD)
+    // Nor can that node carry variables, as a replica of objects that sleep or as the owner.
+    const next = await buildSource(PLAIN.replace('pair = null', 'pair = 0'), sleeps)
+    if (sleeps) await expect(node.upgrade('plain', next)).rejects.toThrow('old, which keeps a copy of plain, is too old to carry')
     await node.migrate('plain', 'old', { exceedDowntime: true })
+    await eventually(() => expect(node.fleet.upgrade('plain', next)).rejects.toThrow('old is too old to carry the variables'))
     expect(await node.program<Signer>('plain', 'ann').verified()).toEqual([])
   },
 )

@@ -34,6 +34,24 @@ test.each([
   for (const name of NAMES.toReversed()) expect(await program.object(name).get(), name).toEqual([19, 3])
 })
 
+test.each([
+  ['calls and sets a long timer', 'void effects().rate(); setTimeout(() => { this.rate = 19 }, 6000)'],
+  ['calls and sets a long interval', 'void effects().rate(); setInterval(() => { this.rate = 19 }, 6000)'],
+  ['sets one long timer after another', 'setTimeout(() => setTimeout(async () => { this.rate = await effects().rate() }, 6000), 6000)'],
+  [
+    'gives its call a deadline',
+    'const late = setTimeout(() => { this.late = 1 }, 6000); effects().rate().then((rate) => { clearTimeout(late); this.rate = this.late ?? rate })',
+  ],
+])('a sleeper ends as an awake object after a missed constructor that %s', async (_, code) => {
+  const program = await testProgram<Cart>(first, { effects: { rate: () => 19 } })
+  for (const name of NAMES) await program.object(name).get()
+  await program.upgrade(await version(`rate = 0; constructor() { ${code}; setTimeout(() => { this.rate = -1 }, 60_000) }`, 2))
+  // No sweep runs while the node is down.
+  await program.crash({ downMs: 20_000 })
+  await program.upgrade(tidied)
+  expect(await program.object('cart-8').get()).toEqual([19, 3])
+})
+
 test('a timer that the next release has ended for the objects that were awake does not run for a sleeper', async () => {
   const program = await testProgram<Cart>(first)
   for (const name of NAMES) await program.object(name).get()

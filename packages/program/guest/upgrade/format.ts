@@ -91,7 +91,7 @@ export interface Header {
   readonly hasSchedules?: boolean
   /** Whether the sessions follow after that, as one value. */
   readonly hasSessions?: boolean
-  /** The variables that have changed. If this is there, a list with a value for each follows the sessions, unless the version is below 5. */
+  /** The variables that have changed. If this is there, a list with a value for each follows the sessions. */
   readonly variables?: readonly Change[] | undefined
   /** Whether the last part goes on with the views of all instances of libraries. Programs of 3.3.0 and before neither write nor read those. */
   readonly hasViews?: boolean

@@ -222,7 +222,7 @@ export function leave(): void {
   const sessions = sessionsToCarry()
   const hasSessions = sessions !== undefined
   const hasWork = schedules.length + work.calls.length + work.effects.length > 0
-  const hasValues = variables.changes.some(([how]) => how !== 'library')
+  const hasValues = variables.changes.length > 0
   const version = hasValues ? VERSION : migration > 0 ? 4 : hasSessions ? 3 : hasWork ? 2 : 1
   const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
   const acceptedChanges = staticList('acceptedChanges')
@@ -235,7 +235,7 @@ export function leave(): void {
     timers,
     hasSchedules: schedules.length > 0,
     hasSessions,
-    ...(variables.changes.length > 0 && { variables: variables.changes }),
+    ...(hasValues && { variables: variables.changes }),
     hasViews: true,
     ...(acceptedChanges.length > 0 && { acceptedChanges }),
     work,

@@ -3,7 +3,7 @@ import { host, type ModuleVariable, PRIVATE_KEYS } from '../host.js'
 import { classes, type Fields } from '../objects.js'
 
 /** docs/wire/programs.md says what each means. */
-type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'library' | 'hidden'
+type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'hidden'
 
 /** As the node tells it. The root is an index of {@link moduleVariables}, -1 for the default export, or the name of any other variable. */
 export type ToldChange = readonly [How, root: number | string, ...keys: string[]]

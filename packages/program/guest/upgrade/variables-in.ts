@@ -23,16 +23,12 @@ export function expectVariables({ variables = [] }: Header, told: readonly ToldC
   const listed = staticList('startsOver')
   const all = [...variables, ...told.map(([how, root, ...keys]): Change => [how, pathOf(root, keys)])]
   for (const [, path] of all) if (startsOver(path, listed)) noted.transient.add(nameOf(path))
-  const changes = all.filter(([, path]) => !startsOver(path, listed))
-  for (const [how, path] of changes)
-    if (how === 'library')
-      noted.warnings.add(`what a library has kept inside ${nameOf(path)} starts over; ${listing([path])} says that it may`)
-  const lost = changes.filter(([how]) => how !== 'library')
+  const lost = all.filter(([, path]) => !startsOver(path, listed))
   if (told.length > 0)
     refuse(lost, 'the running build, of DWCP 3.4.0 or older, cannot pass that on; derive it from the fields in the new code, and')
   refuse(
     lost.filter(([how]) => how === 'hidden'),
-    'no upgrade can reach that, since a closure, a proxy or a symbol hides it; keep it in a field or at the top level, and',
+    'no upgrade can reach that, since a closure, a function of a library, a proxy or a symbol hides it; keep your data in a field or a plain variable, and',
   )
   if (!home.isOwn && Reflect.get(classes.get('default') ?? {}, 'sleeps') === true)
     refuse(lost, 'objects that sleep share no variables; first upgrade to a class that keeps it in a field, or')
@@ -51,9 +47,7 @@ export function takeVariables(
   values: readonly unknown[],
 ): (readonly [{ readonly what: string; readonly remedy: string; readonly isVariable: true }, Fields])[] {
   const listed = staticList('startsOver')
-  const taken = variables.flatMap((change, at) =>
-    change[0] === 'library' || startsOver(change[1], listed) ? [] : [[change, values[at]] as const],
-  )
+  const taken = variables.flatMap((change, at) => (startsOver(change[1], listed) ? [] : [[change, values[at]] as const]))
   refuse(
     taken.flatMap(([change, value]) => (value instanceof Lost || put(change, value) ? [] : [change])),
     'the new code lacks it, has frozen it, or begins it in a way that its contents do not fit; keep it as it was, and export it if no code uses it, or',
@@ -99,9 +93,8 @@ function nameOf(path: Path): string {
 
 const namesOf = (paths: readonly Path[]): string[] => [...new Set(paths.map(nameOf))].slice(0, MOST_NAMED)
 
-const listing = (paths: readonly Path[]): string => `\`static startsOver = ['${namesOf(paths).join(`', '`)}']\``
-
-const remedyFor = (paths: readonly Path[]): string => `let it start over with ${listing(paths)} in the new class`
+const remedyFor = (paths: readonly Path[]): string =>
+  `let it start over with \`static startsOver = ['${namesOf(paths).join(`', '`)}']\` in the new class`
 
 function refuse(changes: readonly Change[], why: string): void {
   const paths = changes.map(([, path]) => path)

@@ -60,7 +60,7 @@ export function leaveVariables(told: readonly ToldChange[] | undefined): Left {
   const changes = all.filter(([, path]) => !startsOver(path, listed))
   const values = changes.map((change) => {
     const [how, path] = change
-    if (how === 'hidden' || how === 'library') return undefined
+    if (how === 'hidden') return undefined
     for (const [holder, first] of holdersOf(change)) places.set(holder, () => [first, null])
     const value = how === 'delete' ? undefined : slotAt(path)?.get()
     return how === 'fill' ? copyOf(Object(value)) : value

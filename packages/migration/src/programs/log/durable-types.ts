@@ -59,8 +59,6 @@ export interface UpgradeOptions {
   readonly keepFormer?: (checkpoint: AsyncIterable<Uint8Array>, index: number) => Promise<void>
   /** A method whose calls may be cut off, as if the new class listed it as `interruptible`. */
   readonly interruptible?: string | undefined
-  /** Whether a keeper has 3.4.0. Objects that sleep are then upgraded by its rules, since it may have to replay the log. */
-  readonly hasOlderKeeper?: boolean | undefined
   /**
    * Only for objects that sleep: says that the module is the build that runs, apart from its settings. It takes those and the present limit
    * of its memory, and only the objects that could not be carried are tried again. `keepFormer` is not called.

@@ -35,10 +35,10 @@ export async function upgradeInPlace(
   instance: Instance,
   options: InPlaceParts & UpgradeOptions & { module: Uint8Array },
 ): Promise<UpgradeReport> {
-  const { checkpointer, disk, hasOlderKeeper, isRepeated, keepFormer, log, revivals } = options
+  const { checkpointer, disk, isRepeated, keepFormer, log, revivals } = options
   const given = await nextBuildOf(instance, options)
   // The state from before the first of these upgrades is found by the digest of the module.
-  const next = { ...given, hasOlderKeeper, ...(isRepeated && { isRepeated, module: instance.module }) }
+  const next = { ...given, ...(isRepeated && { isRepeated, module: instance.module }) }
   const converts = hasUpgradedMethod(next.module)
   // What the report says of a conversion must not depend on the load of the host.
   const limits = converts ? { ...TRIALS.upgrade, ms: TRIALS.dryRun.ms } : TRIALS.upgrade

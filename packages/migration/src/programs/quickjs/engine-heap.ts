@@ -49,7 +49,7 @@ const BUFFER = { length: 0, data: 12 } as const
 /** The classes of functions that have bytecode, beside that of a plain closure. */
 const CLOSURES = new Set(['GeneratorFunction', 'AsyncFunction', 'AsyncGeneratorFunction'])
 const VARIABLE_VALUE = 12
-/** The upper bits of a property's flags say that it has accessors, or is made at its first use. */
+/** The upper bits of a property's flags are 1 if it has accessors, and more if it is made at its first use. */
 const FIRST_SPECIAL_FLAG = 2 ** 30
 /** The upper two bits of the second word of an atom are 2 or 3 for a symbol. A private name is a symbol with this word. */
 const PRIVATE_NAME = 0xc0000001
@@ -156,12 +156,22 @@ export class EngineHeap {
   /** The key of a symbol is its number. A property that has accessors, or is made at its first use, has no value. */
   *allProperties(object: number): Generator<readonly [key: string | number, value: number | undefined]> {
     const shape = this.word(object + OBJECT.shape)
-    const first = shape + SHAPE.hashTable + 4 * (this.word(shape + SHAPE.hashMask) + 1)
+    const first = this.#firstKeyOf(object)
     const values = this.word(object + OBJECT.values)
     for (let index = 0, count = this.word(shape + SHAPE.count); index < count; index++) {
       const atom = this.word(first + 8 * index + 4)
       if (atom !== 0)
         yield [this.#key(atom) ?? atom, this.word(first + 8 * index) < FIRST_SPECIAL_FLAG ? values + VALUE_BYTES * index : undefined]
+    }
+  }
+
+  /** The getters and setters of its own properties. */
+  *accessors(object: number): Generator<number> {
+    const first = this.#firstKeyOf(object)
+    for (let index = 0, count = this.word(this.word(object + OBJECT.shape) + SHAPE.count); index < count; index++) {
+      if (this.word(first + 8 * index + 4) === 0 || Math.floor(this.word(first + 8 * index) / FIRST_SPECIAL_FLAG) !== 1) continue
+      const pair = this.word(object + OBJECT.values) + VALUE_BYTES * index
+      yield* [this.word(pair), this.word(pair + 4)].filter(Boolean)
     }
   }
 
@@ -250,6 +260,11 @@ export class EngineHeap {
       }
     }
     return found
+  }
+
+  #firstKeyOf(object: number): number {
+    const shape = this.word(object + OBJECT.shape)
+    return shape + SHAPE.hashTable + 4 * (this.word(shape + SHAPE.hashMask) + 1)
   }
 
   /** The name of an atom. A symbol has none, and nor has a deleted property. */

@@ -4,11 +4,11 @@ import { CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from './engine-heap.
 import type { Root, UserCode } from './user-code.js'
 
 /** docs/wire/programs.md says what each means. */
-type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'library' | 'hidden'
+type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'hidden'
 type Path = readonly [root: Root['id'], ...keys: string[]]
 export type Change = readonly [How, ...Path]
 
-/** An object is compared key by key, as a collection that keeps its identity, as one value, or not at all. */
+/** An object is compared key by key, as a collection that keeps its identity, as one value, with the variables that it has captured, or not at all. */
 type Kind = 'keyed' | 'collection' | 'whole' | 'library function' | 'stateless'
 
 /** The place of an object that changes as a whole. */
@@ -21,6 +21,7 @@ interface Unit {
 /** What the objects of one prototype inherit. A built-in class has no author. */
 interface Family {
   readonly author: ReturnType<UserCode['authorOf']> | undefined
+  readonly library?: string | undefined
   readonly members: ReadonlySet<string | number>
 }
 
@@ -28,6 +29,12 @@ const COLLECTIONS = new Set(['Array', 'Map', 'Set'])
 const TABLES = new Set(['Map', 'Set', 'WeakMap', 'WeakSet'])
 /** A regular expression only notes where it has last matched, and a promise is settled once. */
 const STATELESS = new Set(['RegExp', 'Promise'])
+/**
+ * These compile themselves at their first use, and no comparison can tell that from a change of data. Their code is known to keep nothing
+ * of what passes through it. A Hono app lists its routes outside of its router, so one that was added is seen.
+ */
+const ROUTERS = 'hono/dist/router/'
+const SCHEMAS = 'zod/'
 /** An iterator has its collection, and then its kind and its position. */
 const ITERATOR_BYTES = 16
 /** Where the data of a typed array or a `DataView` has its buffer. */
@@ -57,9 +64,10 @@ export class HeapComparison {
     this.#walk(alive.filter(({ id }) => typeof id === 'string'))
     const units = this.#units.map((unit) => ({ ...unit, ...this.#compareWhole(unit.object) }))
     // What two of them share must stay shared, so both are carried.
-    const carried = new Set(units.flatMap(({ outcome, parts }) => (outcome === 'changed' ? parts : [])))
+    const carried = new Set(units.flatMap(({ how, outcome, parts }) => (outcome === 'changed' && how !== 'hidden' ? parts : [])))
     for (const { how, outcome, parts, path } of units) {
-      if (outcome === 'changed' || parts.some((part) => carried.has(part))) this.#note(how, path)
+      if (outcome === 'hidden' || (outcome === 'cached' && how === 'hidden')) this.#note('hidden', path)
+      else if (outcome === 'changed' || parts.some((part) => carried.has(part))) this.#note(how, path)
       else if (outcome === 'cached') this.#note('cached', path)
     }
     return this.#changes
@@ -71,15 +79,15 @@ export class HeapComparison {
     for (const [path, before, now] of open) {
       const object = this.#before.object(before)
       const isSame = this.#isSame(before, now)
-      if (!isSame)
-        this.#note(isEmpty(this.#before, before) && this.#code.isLateFunction(this.#now.object(now), this.#now) ? 'library' : 'set', path)
+      if (!isSame) this.#note('set', path)
       if (!isSame || object === 0 || this.#claimed.has(object)) continue
       const kind = this.#kindOf(object)
       if (kind === 'keyed' || kind === 'collection') this.#claimed.add(object)
       if (kind === 'collection') this.#units.push({ object, path, how: 'fill' })
       if (kind === 'whole') this.#units.push({ object, path, how: this.#before.classOf(object) === CLASS.proxy ? 'hidden' : 'set' })
-      if (kind === 'library function' && typeof path[0] === 'number' && this.#hasRebound(object)) this.#note('library', path)
+      if (kind === 'library function') this.#units.push({ object, path, how: 'hidden' })
       if (kind !== 'keyed') continue
+      for (const accessor of this.#libraryAccessorsOf(object)) this.#units.push({ object: accessor, path, how: 'hidden' })
       for (const [key, was, is] of this.#propertiesOf(object)) {
         if (typeof key === 'string' && was !== undefined && is !== undefined) open.push([[...path, key], was, is])
         else if (typeof key === 'string') this.#note(was === undefined ? 'add' : 'delete', [...path, key])
@@ -92,32 +100,37 @@ export class HeapComparison {
   /**
    * A library's value that has a `toJSON` may only have filled its empty places, as a date does with its week.
    *
-   * @returns also the objects that were reached outside of such values.
+   * @returns also the objects that were reached outside of such values and of functions.
    */
-  #compareWhole(root: number): { readonly outcome: 'same' | 'cached' | 'changed'; readonly parts: number[] } {
+  #compareWhole(root: number): { readonly outcome: 'same' | 'cached' | 'changed' | 'hidden'; readonly parts: number[] } {
     const heap = this.#before
-    const reached = new Map([[root, false]])
+    const reached = new Map<number, 'open' | 'in value' | 'in function'>([[root, 'open']])
     const parts: number[] = []
     let isChanged = false
     let isCached = false
-    for (const [object, isInValue] of reached) {
+    for (const [object, from] of reached) {
       const kind = this.#kindOf(object)
-      if (kind === 'stateless' || kind === 'library function' || (object !== root && this.#claimed.has(object))) continue
-      const mayCache = isInValue || (kind === 'whole' && this.#has(object, 'toJSON') && heap.classOf(object) === CLASS.object)
-      if (!mayCache && !heap.isClosure(object)) parts.push(object)
-      const items = itemsOf(heap, object)
-      const present = itemsOf(this.#now, object)
-      if (items.length !== present.length || !bytesOf(heap, object).equals(bytesOf(this.#now, object))) isChanged = true
+      if (kind === 'stateless' || (object !== root && this.#claimed.has(object))) continue
+      const isValue = from === 'open' && kind === 'whole' && this.#has(object, 'toJSON') && heap.classOf(object) === CLASS.object
+      const place = kind === 'library function' ? 'in function' : isValue ? 'in value' : from
+      if (place === 'open' && !heap.isClosure(object)) parts.push(object)
+      for (const accessor of this.#libraryAccessorsOf(object)) if (!reached.has(accessor)) reached.set(accessor, 'in function')
+      const captured = kind === 'library function' ? heap.captured(object).map(([, value]) => value) : undefined
+      const items = captured ?? itemsOf(heap, object)
+      const present = captured ?? itemsOf(this.#now, object)
+      let differs = items.length !== present.length || !bytesOf(heap, object).equals(bytesOf(this.#now, object))
       // Only a generator that has not begun has a state that can be compared.
-      if (heap.className(heap.classOf(object)).endsWith('Generator') && bytesOf(heap, object).some(Boolean)) isChanged = true
+      if (heap.className(heap.classOf(object)).endsWith('Generator') && bytesOf(heap, object).some(Boolean)) differs = true
       const compare = (was: number | undefined, is: number | undefined, mayBeCache: boolean): void => {
         if (was !== undefined && is !== undefined && this.#isSame(was, is)) {
-          if (heap.object(was) !== 0 && !reached.has(heap.object(was))) reached.set(heap.object(was), mayCache)
+          if (heap.object(was) !== 0 && !reached.has(heap.object(was))) reached.set(heap.object(was), place)
         } else if (mayBeCache && (was === undefined || isEmpty(heap, was))) isCached = true
-        else isChanged = true
+        else differs = true
       }
       for (const [at, item] of items.entries()) compare(item, present[at], false)
-      for (const [, was, is] of this.#propertiesOf(object)) compare(was, is, mayCache)
+      for (const [, was, is] of this.#propertiesOf(object)) compare(was, is, place === 'in value')
+      if (differs && place === 'in function') return { outcome: 'hidden', parts }
+      isChanged ||= differs
     }
     return { outcome: isChanged ? 'changed' : isCached ? 'cached' : 'same', parts }
   }
@@ -135,22 +148,22 @@ export class HeapComparison {
 
   #kindOf(object: number): Kind {
     const heap = this.#before
+    if (this.#code.isDeclaredByLibrary(object)) return 'stateless'
     if (heap.isClosure(object))
       return ({ user: 'keyed', library: 'library function', runtime: 'stateless' } as const)[this.#code.authorOf(object)]
     const name = heap.className(heap.classOf(object))
-    const { author } = this.#familyOf(heap.prototypeOf(object))
+    const { author, library } = this.#familyOf(heap.prototypeOf(object))
     if (object === this.#code.env || STATELESS.has(name) || (name === 'Function' && heap.classOf(object) !== CLASS.bound))
       return 'stateless'
     if (heap.classOf(object) !== CLASS.object) return author === undefined && COLLECTIONS.has(name) ? 'collection' : 'whole'
-    // A Standard Schema and a router are code that compiles itself at its first use.
-    if (this.#has(object, '~standard') || (this.#has(object, 'routes') && this.#has(object, 'fetch') && this.#isOfLibrary(object, 'fetch')))
-      return 'stateless'
+    if (library?.startsWith(ROUTERS) || (library?.startsWith(SCHEMAS) && this.#has(object, '~standard'))) return 'stateless'
     return author === undefined || author === 'user' ? 'keyed' : 'whole'
   }
 
-  #isOfLibrary(object: number, key: string): boolean {
-    const member = this.#before.object(this.#before.property(object, key))
-    return member !== 0 && this.#before.isClosure(member) && this.#code.authorOf(member) === 'library'
+  /** The variables that the user's own accessors have captured are roots. */
+  #libraryAccessorsOf(object: number): number[] {
+    const all = [...this.#before.accessors(object)]
+    return all.filter((one) => this.#kindOf(one) === 'library function' && this.#isSameObject(one))
   }
 
   #has(object: number, name: string): boolean {
@@ -165,13 +178,10 @@ export class HeapComparison {
     const Class = heap.object(heap.property(prototype, 'constructor'))
     const own = Array.from(heap.allProperties(prototype), ([key]) => key)
     const author = Class !== 0 && heap.isClosure(Class) ? this.#code.authorOf(Class) : undefined
-    const family = { author, members: new Set([...own, ...this.#familyOf(heap.prototypeOf(prototype)).members]) }
+    const library = author === 'library' ? this.#code.libraryOf(Class) : undefined
+    const family = { author, library, members: new Set([...own, ...this.#familyOf(heap.prototypeOf(prototype)).members]) }
     this.#families.set(prototype, family)
     return family
-  }
-
-  #hasRebound(closure: number): boolean {
-    return this.#before.captured(closure).some(([, value]) => !this.#isSame(value, value))
   }
 
   #isSame(was: number, is: number): boolean {
@@ -199,7 +209,7 @@ export class HeapComparison {
   /** Of a variable that cannot be carried, only the name counts, and the first key. */
   #note(how: How, path: Path): void {
     if (typeof path[0] === 'number') return void this.#changes.push([how, ...path])
-    const change: Change = [how === 'cached' || how === 'library' ? 'library' : 'hidden', path[0], ...path.slice(1, 2).map(String)]
+    const change: Change = ['hidden', path[0], ...path.slice(1, 2).map(String)]
     if (!this.#hidden.has(JSON.stringify(change))) this.#changes.push(change)
     this.#hidden.add(JSON.stringify(change))
   }

@@ -11,6 +11,12 @@ export interface Root {
   readonly holders?: readonly number[]
 }
 
+interface SourceFile {
+  /** Its first line in the bundle. */
+  readonly line: number
+  readonly library: string | undefined
+}
+
 /** The id of the class that is exported as default. */
 const MAIN_CLASS = -1
 /** The variables that the engine and the bundler add. */
@@ -23,8 +29,11 @@ export class UserCode {
   readonly #heap: EngineHeap
   readonly #closures: ReadonlySet<number>
   readonly #variables: ReadonlyMap<string, number>
-  /** The first line of each file in the bundle. Builds of 3.2.0 and before do not have them, so no code counts as the user's. */
-  readonly #files: readonly { readonly line: number; readonly isOwn: boolean }[]
+  /** Builds of 3.2.0 and before do not list their files, so all their code counts as the user's. */
+  readonly #files: readonly SourceFile[]
+  /** The address of the default export's value. */
+  readonly #main: number
+  readonly #declared: ReadonlySet<number>
 
   /** @throws RangeError if that is not the snapshot of a class. */
   constructor(snapshot: EngineHeap) {
@@ -32,48 +41,67 @@ export class UserCode {
     this.#closures = new Set(snapshot.closures())
     this.#variables = snapshot.variables()
     this.env = snapshot.object(this.#variables.get('env'))
-    this.#files = this.#objectsIn('sources').map((source) => ({
-      line: snapshot.number(snapshot.property(source, 'line') ?? 0) ?? 0,
-      isOwn: snapshot.text(snapshot.property(source, 'file') ?? 0) === '',
-    }))
+    this.#files = this.#objectsIn('sources').map((source) => {
+      const [place, file] = ['place', 'file'].map((key) => snapshot.text(snapshot.property(source, key) ?? 0))
+      return { line: snapshot.number(snapshot.property(source, 'line') ?? 0) ?? 0, library: file === '' ? undefined : `${place}/${file}` }
+    })
+    const classes = snapshot.keys(snapshot.object(this.#variables.get('classes')))
+    this.#main = ([...classes].find((key) => snapshot.text(key) === 'default') ?? 0) + VALUE_BYTES
+    // The list has the functions of top-level variables in the order of the bundle, and inner functions only after the default export.
+    const known = this.#objectsIn('known')
+    const functionOf = (entry: number): number => snapshot.object(snapshot.property(entry, 'value'))
+    const fileOf = (entry: number): string | undefined =>
+      snapshot.text(snapshot.property(snapshot.object(snapshot.property(entry, 'source')), 'file') ?? 0)
+    const mainAt = known.findIndex((entry) => functionOf(entry) === snapshot.object(this.#main))
+    this.#declared = new Set(known.filter((entry, at) => at < mainAt && fileOf(entry) !== '').map(functionOf))
   }
 
-  /** Whether a library has made this object of a running heap as a function, after the build. */
-  isLateFunction(object: number, heap: EngineHeap): boolean {
-    return object !== 0 && heap.isClosure(object) && !this.#closures.has(object) && this.authorOf(object, heap) === 'library'
+  /** Whether a function is a variable of a library's top level. Any other may have been made for the user, and hold the user's data. */
+  isDeclaredByLibrary(closure: number): boolean {
+    return this.#declared.has(closure)
   }
 
-  authorOf(closure: number, heap: EngineHeap = this.#heap): 'user' | 'library' | 'runtime' {
-    const { line, script } = heap.placeOf(closure)
-    if (script !== 'program.js') return 'runtime'
-    return this.#files.findLast((file) => file.line <= line)?.isOwn ? 'user' : 'library'
+  authorOf(closure: number): 'user' | 'library' | 'runtime' {
+    if (this.#heap.placeOf(closure).script !== 'program.js') return 'runtime'
+    return this.libraryOf(closure) === undefined ? 'user' : 'library'
+  }
+
+  /** The package and the file that have the code of a function of the bundle, unless that is the user's. */
+  libraryOf(closure: number): string | undefined {
+    const { line } = this.#heap.placeOf(closure)
+    const file = this.#files.findLast((one) => one.line <= line)
+    return file === undefined && this.#files.length > 0 ? 'the bundler' : file?.library
   }
 
   /** @param isListed - Whether the build has `moduleVariables`. Those come first. */
   roots(isListed: boolean): Root[] {
     const heap = this.#heap
-    if (this.#files.length === 0) return []
     const listed = this.#objectsIn('moduleVariables').flatMap((variable, id): Root[] => {
       const [first] = heap.captured(heap.object(heap.property(variable, 'get')))
       return first === undefined ? [] : [{ id, value: first[1] }]
     })
-    const main = [...heap.keys(heap.object(this.#variables.get('classes')))].find((key) => heap.text(key) === 'default') ?? 0
-    const mainName = heap.text(heap.property(heap.object(main + VALUE_BYTES), 'name') ?? 0) ?? 'default'
+    const mainName = heap.text(heap.property(heap.object(this.#main), 'name') ?? 0) ?? 'default'
     const hidden = new Map<number, Root & { readonly holders: number[] }>()
     const others = new Set(listed.map(({ value }) => value))
     for (const closure of this.#closures) {
       const author = this.authorOf(closure)
       for (const [name, value] of author === 'runtime' ? [] : heap.captured(closure)) {
         // A library cannot name a variable of the user's files, so one that it shares is its own.
-        if (author === 'library' || GENERATED.test(name)) others.add(value)
+        if (author === 'library' || GENERATED.test(name) || this.#isNamespace(name, value)) others.add(value)
         else if (hidden.get(value)?.holders.push(closure) === undefined) hidden.set(value, { id: name, value, holders: [closure] })
       }
     }
     return [
-      { id: isListed ? MAIN_CLASS : mainName.replace(/^_|^.*_(?=default$)/, ''), value: main + VALUE_BYTES },
+      { id: isListed ? MAIN_CLASS : mainName.replace(/^_|^.*_(?=default$)/, ''), value: this.#main },
       ...listed,
       ...[...hidden.values()].filter(({ value }) => !others.has(value)),
     ]
+  }
+
+  /** The bundler's object for `import * as` only has getters for the variables of a file. */
+  #isNamespace(name: string, value: number): boolean {
+    const object = /_exports\d*$/.test(name) ? this.#heap.object(value) : 0
+    return object !== 0 && this.#heap.accessors(object).next().done !== true && this.#heap.properties(object).next().done === true
   }
 
   #objectsIn(name: string): number[] {

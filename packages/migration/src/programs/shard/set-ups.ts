@@ -70,6 +70,21 @@ export class SetUps {
     return waits ? sinceMs + GRACE_MS : undefined
   }
 
+  /**
+   * An object that took its version late has set some timers late, which were due before the next release for those that were awake. Call
+   * this when it has no other work, so that no deadline overtakes its effect. @returns whether one of them is now due.
+   */
+  hastenTimer(record: ObjectRecord): boolean {
+    const { objects, store, versions } = this.#parts
+    const [startMs, endMs] = [record.offered, record.offered + 1].map((version) => releasesOf(store.state)?.get(version))
+    if (startMs === undefined || endMs === undefined || !Number.isFinite(record.wakeMs)) return false
+    if (this.sinceMs(record) === undefined || versions.hasFailed(record)) return false
+    const nowMs = this.#host.now()
+    if (objects.ask(record, nodeRequest('hasten', endMs - startMs, Math.min(endMs, nowMs))) !== true) return false
+    objects.records.setSetUp(record, nowMs)
+    return true
+  }
+
   /** The time at which an object would have taken a version if it had been awake. It is undefined if the object has run since. */
   releasedMsFor(record: ObjectRecord, version: number): number | undefined {
     const { objects, store } = this.#parts

@@ -32,8 +32,6 @@ export interface NextBuild {
   readonly maxMemoryBytes: number
   /** What the node would give the build before the state of a former one. */
   readonly firstPart: Uint8Array | undefined
-  /** Whether a node that may have to replay the log knows only the rules of 3.4.0 for upgrades. */
-  readonly hasOlderKeeper?: boolean | undefined
   /** Whether it is the present build. The objects that have it already are then not carried again. */
   readonly isRepeated?: boolean | undefined
 }
@@ -201,10 +199,7 @@ export class Shard {
       : []
     const { answer, env } = this.#upgrades.changeEnv(code, envChange)
     if (answer[0] === 'E'.charCodeAt(0)) throw new Error(JSON.parse(answer.toString('utf8', 1)).message)
-    const { hasOlderKeeper = false } = next
-    const report = next.isRepeated
-      ? untried(state.objects)
-      : { ...this.#upgrades.rehearse({ code, env, hasOlderKeeper }, limits), ...plan.report }
+    const report = next.isRepeated ? untried(state.objects) : { ...this.#upgrades.rehearse({ code, env }, limits), ...plan.report }
     const commit = (): void => {
       memory.maxBytes = next.maxMemoryBytes
       // The present version may have come from a shared heap, or from an older node.
@@ -214,7 +209,7 @@ export class Shard {
       if (next.isRepeated) {
         this.#versions.reload()
         this.#upgrades.retry()
-      } else this.#upgrades.begin({ code, env: state.env, hasOlderKeeper })
+      } else this.#upgrades.begin({ code, env: state.env })
       // Other settings may be the cure for the objects that could not be carried.
       if (!next.isRepeated || state.notUpgraded > 0) keepSettings(state)
       state.traps.clear()

@@ -11,8 +11,6 @@ export interface Successor {
   readonly converts: boolean
   /** Whether its constructors would see the settings that those of the present class see. */
   readonly hasSameSettings: boolean
-  /** Whether a node of 3.4.0 may have to replay the shard's log. A shard follows only the rules that such a node knows. */
-  readonly hasOlderKeeper: boolean
 }
 
 /** The versions that objects have to pass. */
@@ -54,7 +52,7 @@ export function routeAfter(
   const lowered = (steps?.lowered ?? []).filter(([one]) => one > oldest)
   if (to < from) lowered.push([version + 1, to])
   const known = releasesOf(state) ?? (state.upgradedMs > 0 ? [[version, state.upgradedMs] as const] : [])
-  const releases = next.hasOlderKeeper ? undefined : new Map([...known].filter(([one]) => one >= Math.min(passed, version)))
+  const releases = new Map([...known].filter(([one]) => one >= Math.min(passed, version)))
   return {
     stops: [...required, ...optional].toSorted((one, other) => one - other),
     optionalStops: optional.length > 0 ? optional : undefined,

@@ -29,8 +29,6 @@ const MIN_TRIED = 3
 const DECIDING_OBJECTS = 16
 const MAX_NAMES = 100
 const MAX_WARNED_OBJECTS = 10
-const OLDER_KEEPER =
-  'a replica has DWCP 3.4.0, so variables of the module and static fields start over, and objects that sleep do not wait for what a missed constructor begins'
 const SKIPS_FAULTY =
   'objects that have not passed a corrected migration leave out the releases with the faulty one, so later migrations must not count on the fields that those have added'
 
@@ -73,7 +71,6 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
   const counts = { objects: store.state.objects, tried: reports.length + failures.length, notCarried: failures.length }
   const warnings = failures.slice(0, MAX_WARNED_OBJECTS)
   if (busy > 0) warnings.push(`${busy} of the objects that were looked at have work under way, and keep their code until that has ended`)
-  if (!trial.target.keepsVariables) warnings.push(OLDER_KEEPER)
   if (trial.route.skipsFaulty) warnings.push(SKIPS_FAULTY)
   return { ...counts, ...joinReports(reports, warnings) }
 }
@@ -102,7 +99,7 @@ function attemptsOf(trial: Trial): (record: ObjectRecord, run: Run) => UpgradeRe
       const mayLeaveOut = route.optionalStops?.includes(stop) && (versions.has(stop) || route.steps === undefined)
       if (typeof step === 'string' && mayLeaveOut) return inOrder(record, run, [...failed, stop])
       if (typeof step !== 'string') position = { ...position, version: (from = stop), migration: () => numberOf(step.module) }
-      hasSetUp ||= target.keepsVariables && typeof step !== 'string' && (step.heap.isBusy || step.heap.wakeMs < record.wakeMs)
+      hasSetUp ||= typeof step !== 'string' && (step.heap.isBusy || step.heap.wakeMs < record.wakeMs)
       carried = step
     }
     if (typeof carried !== 'string')

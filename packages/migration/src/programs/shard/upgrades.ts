@@ -22,7 +22,6 @@ interface UpgradesParts extends CarrierParts {
 interface NextCode {
   readonly code: Code
   readonly env: string | undefined
-  readonly hasOlderKeeper: boolean
 }
 
 /** After the sweep has carried an object, it rests this many times as long, so that the shard has most of its time for calls. */
@@ -56,6 +55,7 @@ export class Upgrades {
     }
     // A new constructor may begin an effect, and then the next version has to wait.
     while (record.offered < store.state.version && record.presence === PRESENCE.kept && this.#mayLeave(record)) {
+      if (setUps.hastenTimer(record)) break
       this.#host.note(`{"object":${record.id},"upgrade":true}`)
       const version = versions.nextFor(record)
       const releasedMs = setUps.releasedMsFor(record, version)
@@ -137,10 +137,10 @@ export class Upgrades {
 
   /** Tries a build on copies of some objects. All objects must be saved. @throws Error if the upgrade must not go ahead. */
   rehearse(next: NextCode, limits: TrialLimits): UpgradeReport {
-    const { code, env, hasOlderKeeper } = next
+    const { code, env } = next
     const { converts, upgradesFrom = [] } = this.#carrier.rulesOf(code)
     const route = this.#parts.versions.routeTo(this.#successorOf(next, converts))
-    const target = { code, ground: groundOf(code), env, keepsVariables: !hasOlderKeeper }
+    const target = { code, ground: groundOf(code), env, keepsVariables: true }
     return rehearse({ ...this.#parts, carrier: this.#carrier, target, route, upgradesFrom }, limits)
   }
 
@@ -156,10 +156,10 @@ export class Upgrades {
     return names.length === 0 ? reason : `${SECRET_IS_GONE}; set ${names.join(', ')} again, and upgrade again: ${reason}`
   }
 
-  #successorOf({ code, env, hasOlderKeeper }: NextCode, converts: boolean): Successor {
+  #successorOf({ code, env }: NextCode, converts: boolean): Successor {
     const { releasedSettings, version } = this.#parts.store.state
     const hasSameSettings = !code.importsEnv || releasedSettings?.get(version) === settingsIn(env)
-    return { module: code.module, converts, hasSameSettings, hasOlderKeeper }
+    return { module: code.module, converts, hasSameSettings }
   }
 
   /**

@@ -224,6 +224,7 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     requireNotStopped(workload)
     if (isRepeated(workload, module)) return { isRepeated: true, note: repeatNote(id) }
     this.formerStates.requireAbleNodes(workload, programDigest(module))
+    this.formerStates.requireAbleKeepers(workload)
     const past = await this.#pastOf(workload, module)
     const warning = returnWarning(workload, module, past.formerProgram)
     return withWarning({ report: await workload.tryUpgrade(module, past) }, warning)

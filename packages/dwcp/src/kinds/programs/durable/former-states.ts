@@ -141,15 +141,27 @@ export class FormerStates implements Disposable {
     throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id, node: old } })
   }
 
+  /** Objects that sleep are carried in the log, which a replica of 3.4.0 would replay without their variables. @throws `ERR_CORE_UNSUPPORTED` */
+  requireAbleKeepers(workload: DurableWorkload): void {
+    const { ownership, peers, self } = this.#parts
+    const { id } = workload
+    const keepers = traitsOf(workload).sleeps ? ownership.known(id)?.keepers : undefined
+    const old = keepers?.find((node) => node !== self && peers.labelsOf(node) && !peers.supports(node, 'set-ups-of-sleepers'))
+    if (old === undefined) return
+    const message = `${old}, which keeps a copy of ${id}, is too old to carry the variables of objects that sleep; upgrade that node first`
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id, node: old } })
+  }
+
   /** Upgrades a workload, and keeps its former state in place of any earlier one. It fails if that cannot be kept. */
   async upgrade(
     workload: DurableWorkload,
     module: Uint8Array,
     options: Pick<UpgradeOptions, 'formerProgram' | 'interruptible' | 'isEarlierRevision' | 'isRepeated'>,
   ): Promise<UpgradeReport | undefined> {
-    const { clock, ownership, peers, self } = this.#parts
+    const { clock, self } = this.#parts
     const { id, program: formerProgram } = workload
     this.requireAbleNodes(workload, programDigest(module))
+    if (!options.isRepeated) this.requireAbleKeepers(workload)
     const earlier = options.isRepeated ? [] : this.#statesOf(id)
     const path = this.#newPath()
     const keepFormer = async (checkpoint: AsyncIterable<Uint8Array>, index: number): Promise<void> => {
@@ -166,13 +178,10 @@ export class FormerStates implements Disposable {
       })
     }
     let report: UpgradeReport | undefined
-    const hasOlderKeeper = ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, 'set-ups-of-sleepers'))
-    await workload
-      .upgrade(module, { ...options, hasOlderKeeper, keepFormer, onReport: (given) => (report = given) })
-      .catch(async (error: unknown) => {
-        if (this.#states.has(path)) await this.#remove(path)
-        throw error
-      })
+    await workload.upgrade(module, { ...options, keepFormer, onReport: (given) => (report = given) }).catch(async (error: unknown) => {
+      if (this.#states.has(path)) await this.#remove(path)
+      throw error
+    })
     for (const [other] of earlier) await this.#remove(other)
     return report
   }

@@ -1,5 +1,6 @@
 import { messageOf, settleEach, valuesOf } from '@dwcp/base'
-import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
 import { DryRunSchema } from '../../../operations/entry/dry-run.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
@@ -10,6 +11,13 @@ import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
 import type { DurablePrograms } from '../durable/durable-programs.js'
 
 const Tried = v.object({ upgrade: v.optional(v.custom<UpgradeReport>((report) => typeof report === 'object')) })
+
+/** An owner of 3.4.0 would let the variables of a class start over without a word. @throws `ERR_CORE_OLDER_NODE` */
+export function refuseClassFor(owner: NodeId, workload: WorkloadId, module: Uint8Array): void {
+  if (moduleTraits(module).source === undefined) return
+  const message = `${owner} is too old to carry the variables and static fields of ${workload}; upgrade that node first, or move ${workload}`
+  throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { workload, node: owner } })
+}
 
 export async function previewProgramRevert(workload: WorkloadId, context: OperationContext): Promise<readonly string[]> {
   const { savedMs, formerProgram } = (await durableOf(workload, context)).formerState(workload)

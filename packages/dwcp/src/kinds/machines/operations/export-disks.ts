@@ -76,7 +76,11 @@ async function exportDisks(
     const cause: unknown = signal.reason ?? error
     // The causes speak of "it".
     if (!isDwcpError(cause) || call.signal.aborted) throw cause
-    throw new DwcpError(cause.code, `the disks of ${workload} were not exported: ${cause.message}`, { cause, details: { workload, node } })
+    const advice = cause.code === 'ERR_AMST_CANCELLED' ? '. A stop or a move of the machine ends an export, so try it again' : ''
+    throw new DwcpError(cause.code, `the disks of ${workload} were not exported: ${cause.message}${advice}`, {
+      cause,
+      details: { workload, node },
+    })
   }
   const disks = exported.disks.map((disk) => ({ ...disk, digest: hashes.get(disk.name)?.digest('hex') ?? '' }))
   return { node, disks, notes: exported.leftOut.map((what) => `left out: ${what}`) }

@@ -12,7 +12,7 @@ import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
 import { sealCloudInit } from '../specs/cloud-init.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
-import { deletedVolumesOf, isMachine } from '../specs/image-specs.js'
+import { changeOfDisks, deletedVolumesOf, isMachine } from '../specs/image-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/spec.js'
 import { digestOfSpec, specKey } from '../store/contents.js'
@@ -324,6 +324,7 @@ function changesOf(
     const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
     const followed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedAndFollowed(former, spec) : []
     for (const key of followed) requireFeature(parts, 'stopped-programs', `${spec.name}: a change of "${key}"`)
+    const disks = former?.kind === 'workload' ? changeOfDisks(former, spec) : {}
     const stored = storedAs(store, spec)
     // A tenant may name what it has uploaded itself, and keep or go back to what an administrator has given it.
     const isKnown = isOwnName(tenant, stored) || contents.revisions(spec).some((one) => one.spec['program'] === spec.program)
@@ -333,6 +334,7 @@ function changesOf(
     const isEnding = isDeleted && former !== undefined && namesOf(former).some((name) => memos.get(name)?.revision === revision)
     if (isEnding) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp specs no longer lists it`)
     else if (taken !== undefined) mistakes.push(`${spec.name}: the spec ${others.get(taken)?.spec.name} declares ${taken} already`)
+    else if (disks.refusal !== undefined && !isDeleted) mistakes.push(`${spec.name}: ${disks.refusal}`)
     else if (fixed !== undefined)
       mistakes.push(`${spec.name}: "${fixed}" cannot change while the workload runs; dwcp delete ends it, and deletes its state`)
     else if (spec.program !== undefined && !dryRun && source === undefined)
@@ -344,6 +346,7 @@ function changesOf(
     const adopted = [...names].filter((name) => runs(name) && !own.has(name))
     const emptied = change === 'changed' ? deletedVolumesOf(spec) : []
     if (emptied.length > 0) return { spec, change, note: `deleted with all files, even if this release is rolled back: ${some(emptied)}` }
+    if (disks.note !== undefined) return { spec, change, note: disks.note }
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is cancelled' }
     if (left.length > 0) return { spec, change, note: leftInWords(left) }
     const away = change === 'changed' ? [...names].filter((name) => contents.handOvers.get(name)?.awayAt !== undefined) : []
@@ -408,7 +411,6 @@ function changedAndFollowed(former: WorkloadSpec<string>, next: WorkloadSpec<str
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
   if ((former.image === undefined) !== (next.image === undefined)) return 'image'
-  if (Object.entries(next.diskImages ?? {}).some(([disk, image]) => former.diskImages?.[disk] !== image)) return 'diskImages'
   const [one, other] = [former, next].map((spec) => ({
     durable: spec.program !== undefined,
     shards: 1,

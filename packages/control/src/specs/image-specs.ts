@@ -50,6 +50,21 @@ export function inlineOptionsOf(spec: WorkloadSpec): Readonly<Record<string, unk
   return { ...Object.fromEntries(given), ...seed, digest: digestIn(diskImage), ...(images.length > 0 && { images }), isComplete: true }
 }
 
+/** What `apply` says of the further disks of a machine. The loop gives images only to a new machine, whether the old one is on or off. */
+export function changeOfDisks(former: WorkloadSpec, next: WorkloadSpec): { readonly refusal?: string; readonly note?: string } {
+  const [changed] = Object.entries(next.diskImages ?? {}).find(([disk, image]) => former.diskImages?.[disk] !== image) ?? []
+  if (changed !== undefined && former.diskImage !== undefined)
+    return {
+      refusal: `"diskImages" cannot give the disk ${changed} a new image. Keep the entry as it was, or name the disk only in "disks"`,
+    }
+  const namesIn = ({ diskImages = {}, disks = [] }: WorkloadSpec): readonly string[] => [
+    ...disks.map((text) => text.split(':')[0] ?? text),
+    ...Object.keys(diskImages),
+  ]
+  const gone = [...new Set(namesIn(former))].filter((name) => !namesIn(next).includes(name))
+  return gone.length === 0 ? {} : { note: `its next start takes out the disks that the spec no longer names: ${gone.join(', ')}` }
+}
+
 export const isImageVersion = (program: string): boolean => program.startsWith(PREFIX)
 
 /** The options of `run` that size the machine of an image. */

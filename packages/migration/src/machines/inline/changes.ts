@@ -179,7 +179,7 @@ export function requireSameImages(id: string, present: InlineOptions, change: Ch
     throw refusal(
       own === undefined
         ? `${id} is on, or a start that was cut has left a file of its disk ${disk}. To make that disk from an image, stop the machine, or else start it once without the disk`
-        : `the disk ${disk} of ${id} was not made from that image. Leave the image out, choose another name, or start once with ${disk}:delete`,
+        : `the disk ${disk} of ${id} was not made from that image. Name the disk without an image, choose another name, or start once with ${disk}:delete`,
     )
   }
 }

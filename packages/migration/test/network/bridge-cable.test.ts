@@ -1,7 +1,9 @@
 // In the place of QEMU's filters, the test holds the other ends of the cable.
+import { EventEmitter } from 'node:events'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, expect, test, vi } from 'vitest'
 import { BridgeCable, type BridgeEnds } from '../../src/machines/network/bridge-cable.ts'
+import { readFrames } from '../../src/machines/network/bridge-filters.ts'
 
 const HEADER_BYTES = 12
 afterEach(() => void vi.useRealTimers())
@@ -66,18 +68,18 @@ test.each(['performance', 'Date'] as const)(
   },
 )
 
-test('frames are dropped by a gate that closes, by a cable that is unplugged, and beyond 8 MiB', async () => {
+test('frames are dropped by a gate that closes, by a cable that is unplugged, and beyond 4 MiB', async () => {
   const { answer, cable, questions, seen, send } = await plug()
   await cable.open()
   send('refused')
   await turn(questions.shift()?.reject(new Error('closed')))
   send(...Array.from({ length: 200 }, () => 'x'.repeat(65_536 - 128 - HEADER_BYTES)))
   await answer()
-  expect(seen.lan).toHaveLength(128)
+  expect(seen.lan).toHaveLength(64)
   send('unplugged')
   cable.unplug('moved')
   await answer()
-  expect(seen.lan).toHaveLength(128)
+  expect(seen.lan).toHaveLength(64)
 })
 
 test("QEMU's announcement gets a header, and stays behind once the guest has stopped", async () => {
@@ -110,4 +112,14 @@ test('the frames of a pause reach the guest once, wherever it runs next', async 
   expect(target.seen.guest).toBe('')
   await target.cable.open()
   expect(target.seen).toMatchObject({ isDiverted: false, guest: 'd' })
+})
+
+test.each([1, 7, 4096, 1 << 20])("QEMU's frames are found in reads of %i bytes, without one that is too long", (readBytes) => {
+  const texts = ['a', 'b'.repeat(68 << 10), 'c'.repeat((68 << 10) + 1), 'd']
+  const stream = Buffer.concat(texts.flatMap((text) => [Buffer.from(Uint32Array.of(text.length, 12).buffer).swap32(), Buffer.from(text)]))
+  const socket = new EventEmitter()
+  const heard: string[] = []
+  readFrames(socket as never, (frames) => heard.push(...frames.map(({ bytes }) => String(bytes))))
+  for (let at = 0; at < stream.length; at += readBytes) socket.emit('data', stream.subarray(at, at + readBytes))
+  expect(heard).toEqual(texts.toSpliced(2, 1))
 })

@@ -17,8 +17,8 @@ export interface BridgeEnds {
   onUnplug(): void
 }
 
-/** The most that waits at the gate, and the most that waits for a stopped guest. Linux lets a TCP connection have 4 MiB under way. */
-const MAX_BYTES = 8 << 20
+/** The most for one question to the gate, and the most that waits for a stopped guest. Linux lets a TCP connection have that under way. */
+const MAX_BYTES = 4 << 20
 
 /** QEMU's own announcement of a guest is a broadcast without a header. No header begins with that byte. */
 const isAnnouncement = ({ bytes }: TapFrame): boolean => bytes[0] === 0xff
@@ -35,7 +35,10 @@ export class BridgeCable {
   #state: CableState = 'waiting'
   #filters: BridgeFilters | undefined
   #pass: ((frames: readonly Buffer[]) => void) | undefined
-  /** The frames of the guest that wait at the gate. */
+  /** The bytes of the frames for the next question to the gate, and of those for the present one. The two take turns. */
+  #filling: Buffer = Buffer.allocUnsafeSlow(MAX_BYTES)
+  #asked: Buffer = Buffer.allocUnsafeSlow(MAX_BYTES)
+  /** The frames for the next question. */
   #gated: TapFrame[] = []
   #gatedBytes = 0
   #isAsking = false
@@ -111,11 +114,14 @@ export class BridgeCable {
 
   #fromGuest(frames: readonly TapFrame[]): void {
     for (const frame of frames) {
-      this.#headerBytes = frame.headerBytes
+      const { bytes, headerBytes } = frame
+      const at = this.#gatedBytes
+      this.#headerBytes = headerBytes
+      if (this.#sending.signal.aborted || at + bytes.length > MAX_BYTES) continue
       // QEMU goes on announcing a guest that has stopped, which may be on its target by then.
-      if (this.#sending.signal.aborted || this.#gatedBytes >= MAX_BYTES || (this.#state === 'leaving' && isAnnouncement(frame))) continue
-      this.#gated.push(frame)
-      this.#gatedBytes += costOf([frame.bytes])
+      if (this.#state === 'leaving' && isAnnouncement(frame)) continue
+      this.#gated.push({ bytes: this.#filling.subarray(at, at + bytes.copy(this.#filling, at)), headerBytes })
+      this.#gatedBytes += costOf([bytes])
     }
     void this.#ask()
   }
@@ -125,22 +131,24 @@ export class BridgeCable {
     if (this.#isAsking || this.#state === 'waiting') return
     this.#isAsking = true
     while (this.#gated.length > 0) {
-      const count = this.#gated.length
-      const isFresh = this.#freshness()
-      const mayPass = await Promise.resolve(this.gate()).then(
-        () => true,
-        () => false,
-      )
-      let done = 0
-      for (const frame of this.#gated.slice(0, count)) {
-        if (mayPass && !isFresh()) break
-        if (mayPass) this.#send(frame)
-        this.#gatedBytes -= costOf([frame.bytes])
-        done++
-      }
-      this.#gated.splice(0, done)
+      const frames = this.#gated.splice(0)
+      ;[this.#filling, this.#asked, this.#gatedBytes] = [this.#asked, this.#filling, 0]
+      // A gate that has closed drops them.
+      await this.#release(frames).catch(() => undefined)
     }
     this.#isAsking = false
+  }
+
+  async #release(frames: readonly TapFrame[]): Promise<void> {
+    let isFresh = (): boolean => false
+    for (const frame of frames) {
+      while (!this.#sending.signal.aborted && !isFresh()) {
+        isFresh = this.#freshness()
+        await this.gate()
+      }
+      if (this.#sending.signal.aborted) return
+      this.#send(frame)
+    }
   }
 
   /**
@@ -149,7 +157,8 @@ export class BridgeCable {
    */
   #freshness(): () => boolean {
     const limitMs = Math.max(HEARTBEAT_MS, this.#ends.takeOverMs - HEARTBEAT_MS)
-    const [askedMs, askedAtMs] = [performance.now(), Date.now()]
+    const askedMs = performance.now()
+    const askedAtMs = Date.now()
     // The first clock stands still while the host sleeps, and the second may be set back.
     return () => Math.max(performance.now() - askedMs, Date.now() - askedAtMs) < limitMs
   }

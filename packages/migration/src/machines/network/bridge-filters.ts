@@ -29,9 +29,10 @@ export interface BridgeFilters {
   divert(isDiverted: boolean): void
 }
 
+/** The bytes of a frame are theirs only during the call. */
 interface Listeners {
-  fromGuest(frames: readonly TapFrame[]): void
-  fromLan(frames: readonly TapFrame[]): void
+  readonly fromGuest: (frames: readonly TapFrame[]) => void
+  readonly fromLan: (frames: readonly TapFrame[]) => void
 }
 
 /** QEMU calls the way from the guest to its tap device `rx`. Frames pass the filters of that way from the last to the first. */
@@ -44,6 +45,8 @@ const FILTERS = {
 /** The most that waits for a QEMU that does not read. */
 const MAX_UNREAD_BYTES = 8 << 20
 const PREFIX_BYTES = 8
+/** QEMU's filters take no longer frame, and a guest could send one of any length. */
+const MAX_FRAME_BYTES = 68 << 10
 
 /** Puts the length of a frame before it. */
 export function withLength(bytes: Buffer): Buffer {
@@ -70,9 +73,10 @@ export async function attachFilters(
     await Promise.allSettled([qmp.call('object-del', { id }), qmp.call('chardev-remove', { id })])
     const addr = { type: 'unix', data: { path: qemu.pathOf(`${name}.sock`) } }
     const add = (): Promise<unknown> => qmp.call('chardev-add', { id, backend: { type: 'socket', data: { addr, server: false } } })
-    const socket = await qemu.accept(`${name}.sock`, signal, add, false)
+    const socket = await qemu.accept(`${name}.sock`, signal, add, hear !== undefined)
     // QEMU stands still while it cannot write a frame, so the socket is read from now on, and never paused.
-    readFrames(socket, hear)
+    if (hear) readFrames(socket, hear)
+    socket.resume()
     await qmp.call('object-add', { 'qom-type': 'filter-redirector', id, netdev: NETDEV, [end]: id, ...filter })
     return socket
   }
@@ -104,18 +108,28 @@ export async function attachFilters(
   }
 }
 
-/** Each frame has its length and that of its header before it. */
-function readFrames(socket: Socket, hear: Listeners['fromLan'] | undefined): void {
-  let rest = NO_DATA
-  socket.resume().on('data', (read: Buffer) => {
-    rest = rest.length === 0 ? read : Buffer.concat([rest, read])
+/** Each frame has its length and that of its header before it. New buffers for them would cost a collection of garbage for every 30 MB. */
+export function readFrames(socket: Pick<Socket, 'on'>, hear: Listeners['fromLan']): void {
+  let joined = NO_DATA
+  let restBytes = 0
+  let skippedBytes = 0
+  socket.on('data', (read: Buffer) => {
+    if (joined.length < restBytes + read.length) joined = Buffer.concat([joined.subarray(0, restBytes)], 2 * (restBytes + read.length))
+    const end = restBytes + read.copy(joined, restBytes)
     const frames: TapFrame[] = []
-    while (rest.length >= PREFIX_BYTES && rest.length >= PREFIX_BYTES + rest.readUInt32BE()) {
-      const end = PREFIX_BYTES + rest.readUInt32BE()
-      frames.push({ bytes: rest.subarray(PREFIX_BYTES, end), headerBytes: rest.readUInt32BE(4) })
-      rest = rest.subarray(end)
+    let at = skippedBytes
+    while (at + PREFIX_BYTES <= end) {
+      const lengthBytes = joined.readUInt32BE(at)
+      const next = at + PREFIX_BYTES + lengthBytes
+      if (lengthBytes <= MAX_FRAME_BYTES) {
+        if (next > end) break
+        frames.push({ bytes: joined.subarray(at + PREFIX_BYTES, next), headerBytes: joined.readUInt32BE(at + 4) })
+      }
+      at = next
     }
-    if (frames.length > 0) hear?.(frames)
+    if (frames.length > 0) hear(frames)
+    skippedBytes = Math.max(0, at - end)
+    restBytes = at < end ? joined.copy(joined, 0, at, end) : 0
   })
 }
 

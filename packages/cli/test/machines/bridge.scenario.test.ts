@@ -1,10 +1,15 @@
 // The test guest on the bridge of the LAN lab, first without replicas and then with one.
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { eventuallyWithin } from '@dwcp/compliance'
 import { addLanServers, canOpenLan, openLan } from '@dwcp/sim/lan'
 import { expect, test } from 'vitest'
 import { connectRedis } from '../../src/guest/redis-connection.ts'
 import { openGuestLab } from '../../src/guest.ts'
+import { openLanNodes } from './lan-nodes.ts'
 import { LanWatch } from './lan-watch.ts'
+import { canReadSeeds, readSeed } from './read-seed.ts'
 import { type HostName, ThreeHosts } from './three-hosts.ts'
 import { canRunGuest } from './two-nodes.ts'
 
@@ -63,4 +68,25 @@ test.runIf(canRunGuest && canOpenLan)('a machine on a bridge keeps its MAC addre
   await eventually(async () => expect(await guest.bootId()).not.toBe(before))
   expect({ mac: await macOfGuest(), macs: [...watch.macs], faults: watch.faults }).toEqual({ mac, macs: [mac], faults: [] })
   expect(watch.places).toEqual(['a', 'b', 'a', 'c'])
+})
+
+test.runIf(canRunGuest && canOpenLan && canReadSeeds)("cloud-init's default network follows the bridge", { timeout: 120_000 }, async () => {
+  const { home, on, start } = await openLanNodes()
+  await start('a', '--allow-bridge', 'br0')
+  writeFileSync(join(home, 'empty.raw'), Buffer.alloc(1 << 20))
+  writeFileSync(join(home, 'db.yaml'), '#cloud-config\n')
+  const boot = async (flags: string) => {
+    const [mac] = /02(:\w\w){5}/.exec(await on('a', `start --machine db ${flags}`)) ?? []
+    await on('a', 'stop db --timeout 0s')
+    const { userData, 'instance-id': instance } = readSeed(join(home, 'a'), 'db')
+    const isForPorts = String(execFileSync('mtype', ['-i', join(home, 'a.seed'), '::vendor-data'])).includes('Domains=internal')
+    return { instance, isForPorts, mac, userData }
+  }
+  const first = await boot(`--disk-image ${join(home, 'empty.raw')} --memory 16MiB --disk 1MiB --cloud-init ${join(home, 'db.yaml')}`)
+  const bridged = await boot('--bridge br0')
+  expect(bridged).toMatchObject({ isForPorts: false, userData: '#cloud-config\n', mac: expect.any(String) })
+  expect(bridged.instance).not.toBe(first.instance)
+  expect(await boot('--bridge br0')).toEqual(bridged)
+  expect(await boot('--bridge none')).toMatchObject({ isForPorts: true, userData: '#cloud-config\n' })
+  expect((await boot('--bridge br0')).mac).toBe(bridged.mac)
 })

@@ -30,6 +30,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   wan: () => import('../suites/wan.js'),
   migration: () => import('../suites/migration.js'),
   machines: () => import('../suites/machines.js'),
+  bridge: () => import('../suites/bridge.js'),
   ports: () => import('../suites/ports.js'),
   programs: () => import('../suites/programs.js'),
   sleepers: () => import('../suites/sleepers.js'),

@@ -40,6 +40,9 @@ answerParent({
       durable?.condition === 'running' && durable.keepers.includes(replica)
     while (!node.workloads().some(isCurrent)) await delay(POLL_MS)
   },
+  async replicated(workload: string) {
+    while (!node.workloads().some(({ durable, id }) => id === workload && durable?.condition === 'running')) await delay(POLL_MS)
+  },
   move: ({ workload, to }: { readonly workload: string; readonly to: string }) => node.migrate(workload, to),
   async prepare({ workload, to }: { readonly workload: string; readonly to: string }) {
     await node.migrate(workload, to, { prepare: true })

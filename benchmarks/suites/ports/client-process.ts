@@ -15,6 +15,7 @@ let pieces: AsyncIterator<Buffer>
 let counting: Promise<void>
 let isOver = false
 let longestMs = 0
+let number = 1
 
 answerParent({
   async begin(redis: Address) {
@@ -24,6 +25,11 @@ answerParent({
     counting = count()
   },
   forgetWaits: () => void (longestMs = 0),
+  /** Goes on after `finish`. */
+  resume() {
+    isOver = false
+    counting = count()
+  },
   async finish() {
     isOver = true
     await counting
@@ -50,7 +56,7 @@ async function open(redis: Address): Promise<boolean> {
 }
 
 async function count(): Promise<void> {
-  for (let number = 1, lastMs = performance.now(); !isOver; number++) {
+  for (let lastMs = performance.now(); !isOver; number++) {
     const due = delay(EVERY_MS)
     await exchange(Buffer.concat([recordOf(number % RECORDS), commandOf('INCR', 'count')]), `+OK\r\n:${number}\r\n`)
     longestMs = Math.max(longestMs, performance.now() - lastMs)

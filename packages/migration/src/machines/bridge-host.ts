@@ -1,9 +1,10 @@
 // What a host needs to put a guest on a bridge. QEMU's helper makes the tap device, so that the node needs no privilege of its own.
-import { accessSync, constants, existsSync, readdirSync, readlinkSync, statSync } from 'node:fs'
+import { accessSync, constants, existsSync, statSync } from 'node:fs'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import * as v from 'valibot'
 import { Bridge } from './definition.js'
 import { qemuProgram, runTool } from './host.js'
+import { TUN, tapDescriptorsOf } from './network/bridge-card.js'
 
 /** Something that keeps this user from putting a machine on a bridge. */
 export interface BridgeLack {
@@ -17,7 +18,6 @@ export interface BridgeLack {
 /** Where Debian and Arch, Fedora and SUSE, and QEMU itself keep the helper. */
 const HELPERS = ['/usr/lib/qemu', '/usr/libexec', '/usr/lib', '/usr/local/libexec'].map((folder) => `${folder}/qemu-bridge-helper`)
 const RULES = '/etc/qemu/bridge.conf'
-const TUN = '/dev/net/tun'
 const QUIT = '{"execute":"qmp_capabilities"}{"execute":"quit"}'
 const IFF_UP = 1
 const SET_USER_ID = 0o4000
@@ -58,20 +58,7 @@ async function delaysOf(name: string): Promise<readonly BridgeLack[]> {
   ]
 }
 
-/** The descriptors by which a QEMU holds its tap devices. */
-export function tapDescriptorsOf(pid: number): readonly number[] {
-  const isTap = (name: string): boolean => {
-    try {
-      return readlinkSync(`/proc/${pid}/fd/${name}`) === TUN
-    } catch {
-      // QEMU has closed that one meanwhile.
-      return false
-    }
-  }
-  return readdirSync(`/proc/${pid}/fd`).filter(isTap).map(Number)
-}
-
-/** The names of those devices. */
+/** The names of a QEMU's tap devices. */
 export async function tapsOf(pid: number): Promise<readonly string[]> {
   const infos = await Promise.all(tapDescriptorsOf(pid).map((descriptor) => textOf(`/proc/${pid}/fdinfo/${descriptor}`)))
   return infos.flatMap((info) => /^iff:\s*(\S+)/m.exec(info)?.[1] ?? [])

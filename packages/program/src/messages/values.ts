@@ -127,7 +127,7 @@ function isPlainWithin(value: unknown, maxLength: number): boolean {
 function counter(maxLength: number): (value: unknown, more?: number) => void {
   let length = 0
   return (value, more = 0) => {
-    length += more + (typeof value === 'string' ? value.length : value instanceof ArrayBuffer ? value.byteLength : 0)
+    length += more + (typeof value === 'string' ? value.length : isKind(value, 'ArrayBuffer') ? value.byteLength : 0)
     checkLength(length, maxLength)
   }
 }

@@ -1,10 +1,13 @@
 // The card of a guest on a bridge (docs/wire/bridges.md). QEMU holds its tap device, which it gets from qemu-bridge-helper.
 import { hash } from 'node:crypto'
+import { readdirSync, readlinkSync } from 'node:fs'
 
 /** A MAC address that is administered locally. It may come from another node, and becomes part of an argument of QEMU. */
 export const MAC: RegExp = /^02(:[0-9a-f]{2}){5}$/
 /** The name of the tap device within QEMU. */
 export const NETDEV = 'dwcp-lan'
+/** Each tap device is opened through this. */
+export const TUN = '/dev/net/tun'
 
 /** The first MAC address of the machine with this uid. */
 export const macOf = (uid: string): string => `02${hash('sha256', uid).slice(0, 10).replaceAll(/../g, ':$&')}`
@@ -23,4 +26,17 @@ export function bridgeCard(bridge: string, mac: string | undefined, isGated: boo
       ? ['-chardev', 'null,id=dwcp-nowhere', '-object', `filter-redirector,id=dwcp-drop,netdev=${NETDEV},queue=rx,outdev=dwcp-nowhere`]
       : [],
   ].flat()
+}
+
+/** The descriptors by which a QEMU holds its tap devices. */
+export function tapDescriptorsOf(pid: number): readonly number[] {
+  const isTap = (name: string): boolean => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${name}`) === TUN
+    } catch {
+      // QEMU has closed that one meanwhile.
+      return false
+    }
+  }
+  return readdirSync(`/proc/${pid}/fd`).filter(isTap).map(Number)
 }

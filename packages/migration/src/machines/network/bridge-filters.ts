@@ -2,8 +2,7 @@
 import { close, writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { borrowDescriptor } from '@dwcp/native-rdma/pipe'
-import { tapDescriptorsOf } from '../bridge-host.js'
-import { NETDEV } from './bridge-card.js'
+import { NETDEV, tapDescriptorsOf } from './bridge-card.js'
 import { NO_DATA } from './packets.js'
 
 /** What the filters need of a running QEMU. */

@@ -61,6 +61,15 @@ const BOOT_MS = 20 * 60_000
 const MACHINE_PARTS = {
   faults: (words) => runTests(['packages/cli/test/machines/random-faults', ...words], { DWCP_MACHINE_FAULTS: '200' }),
   durable: (words) => runTests(['packages/cli/test/machines/durable-oracle', ...words], { DWCP_DURABLE_FAULTS: '200' }),
+  lan(words) {
+    installSystemPackages('lan')
+    const benchmarks = join(root, 'benchmarks')
+    const print = "console.log((await (await import('./dist/suites/machines/servers/debian-image.js')).debianImage()).disk)"
+    if (show(join(benchmarks, 'node_modules', '.bin', 'tsup'), [], { cwd: benchmarks, env: toolEnv }) !== 0) return 1
+    const made = spawnSync(process.execPath, ['-e', print], { cwd: benchmarks, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })
+    const variables = { DWCP_DEBIAN_IMAGE: made.stdout.trim(), DWCP_DURABLE_BRIDGE: '1', DWCP_DURABLE_FAULTS: '200' }
+    return made.status === 0 ? runTests(['machines/bridge-debian', 'machines/durable-oracle', ...words], variables) : 1
+  },
   images: compareWithPodman,
   cloud(words) {
     installSystemPackages('cloud')

@@ -69,8 +69,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...linkProblems(node.fleet.unreachable().filter(({ from, to }) => inScope(from) || inScope(to))),
     ...lost.map((one) => lossProblem(one, parts)),
     ...down.map((one) => downProblem(one, badReplicas.get(one))),
-    ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
-    ...running.filter((one) => inScope(one.node)).flatMap((one) => bridgeProblems(one, nodes, parts)),
+    ...running.filter((one) => inScope(one.node)).flatMap((one) => [...workloadProblems(one), ...bridgeProblems(one, nodes, parts)]),
     ...fleet.disks
       .problems()
       .filter((one) => inScope(one.node) && !(one.kind === 'workload' && lost.some(({ id }) => id === one.workload))),

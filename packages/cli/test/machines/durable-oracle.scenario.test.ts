@@ -96,7 +96,9 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       const counts = (): readonly number[] => (lan ? [judge.answers - datagrams, datagrams] : [judge.answers])
       const before = counts()
       const hasAnswered = (): boolean => counts().every((count, at) => count >= (before[at] ?? 0) + more / before.length)
-      await eventually(() => expect(found().length > 0 || hasAnswered(), `the guest answers: ${before} and then ${counts()}`).toBe(true))
+      await eventually(() =>
+        expect(found().length > 0 || hasAnswered(), `the guest answers: ${before.join()} and then ${counts().join()}`).toBe(true),
+      )
     }
     const takenOver = async (): Promise<void> => {
       const before = judge.boots.length

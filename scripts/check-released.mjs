@@ -32,6 +32,9 @@ const withLaterStatuses = (text) => text.replace(/(?<=const WORKLOAD_STATUSES: r
 /** `Kv` has private members, so a program can only pass on one of today's. The comparison drops those, and would miss its later methods. */
 const withLaterMethods = (text) => text.replace(/(?<=declare class Kv implements AsyncDisposable \{)/, ' renewLock: any; releaseLock: any;')
 
+/** No user doc has shown these, and they served only replicas from before the last release. */
+const REMOVED = ['UpgradeOptions.hasOlderKeeper', 'UpgradeOptions.hasKeeperOfPresentSettings']
+
 const [flag, commit] = process.argv.slice(2)
 if (flag === '--write') writeReleased(OPTIONS, commit)
 else for (const release of releases()) check(release)
@@ -75,7 +78,7 @@ function check(release) {
     for (const [name, properties] of exportsOf(program, then.get(specifier))) {
       const found = today.get(name)
       const gone = found === undefined ? [name] : properties.filter((one) => !found.includes(one)).map((one) => `${name}.${one}`)
-      faults.push(...gone.map((one) => `${specifier} no longer has ${one}`))
+      faults.push(...gone.filter((one) => !REMOVED.includes(one)).map((one) => `${specifier} no longer has ${one}`))
     }
     const diagnostics = program.getSemanticDiagnostics(program.getSourceFile(file))
     faults.push(...diagnostics.map(({ messageText }) => `${specifier}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`))

@@ -104,7 +104,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Private packages that tests may use as well. */
-const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/nat', '@dwcp/sim/process']
+const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/lan', '@dwcp/sim/nat', '@dwcp/sim/process']
 /** A hand-over is tested with a class and with its callers. Only a pipe fills or counts what it carries. */
 const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/hde': [`${NATIVE}/pipe`],

@@ -159,12 +159,9 @@ const FOR_TENANTS: Readonly<Record<string, string>> = {
   ERR_MIGRATION_REFUSED: 'that node has refused to take it',
 }
 
-/** This reason is the tenant's own matter. Other nodes pass it on only as words. */
-const OWN_BRIDGE = /the spec of the tenant \S+ has no \S+ in "bridges"/
-
 /** Throws the error of an order in the form that its tenant may read. */
 export function throwForTenant(error: unknown): never {
-  if (!isDwcpError(error)) throw error
-  const message = OWN_BRIDGE.exec(error.message)?.[0] ?? FOR_TENANTS[String(error.details['peerCode'])] ?? FOR_TENANTS[error.code]
+  if (!isDwcpError(error) || error.details['reason'] === 'bridge-of-tenant') throw error
+  const message = FOR_TENANTS[String(error.details['peerCode'])] ?? FOR_TENANTS[error.code]
   throw message === undefined ? error : new DwcpError(error.code, message, { retryable: error.retryable })
 }

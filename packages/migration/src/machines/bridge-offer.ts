@@ -3,7 +3,6 @@ import { DwcpError, type HostTraits, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { inspectBridge, visibleLacks } from './bridge-host.js'
 import { Bridge } from './definition.js'
-import { machineError } from './errors.js'
 
 /** Says why a machine may not be on a bridge, whichever node offers that. */
 type BridgeRule = (id: WorkloadId, bridge: string) => Promise<string | undefined>
@@ -33,7 +32,10 @@ export class BridgeOffer {
   async require(id: WorkloadId, { bridge }: { readonly bridge?: string | undefined }): Promise<void> {
     if (bridge === undefined) return
     const ruled = await this.#rule?.(id, bridge)
-    if (ruled !== undefined) throw machineError('ERR_MACHINE_DEFINITION', `${id} may not be on the bridge ${bridge}: ${ruled}`)
+    if (ruled !== undefined)
+      throw new DwcpError('ERR_MACHINE_DEFINITION', `${id} may not be on the bridge ${bridge}: ${ruled}`, {
+        details: { reason: 'bridge-of-tenant' },
+      })
     const refusal = (why: string): Error =>
       new DwcpError('ERR_MACHINE_HOST', `${id} needs the bridge ${bridge}, and ${why}`, { details: { reason: 'no-bridge' } })
     if (!this.#names.includes(bridge))

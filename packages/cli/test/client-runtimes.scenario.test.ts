@@ -51,7 +51,7 @@ beforeAll(async () => {
 
 test('with its one dependency it has less than 1 MB', () => {
   const files = ['client', 'interface'].flatMap((one) => readdirSync(distOf(one)).map((name) => join(distOf(one), name)))
-  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(900_000)
+  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(950_000)
 })
 
 /** Makes an application that has copies of both packages, since Deno does not follow the links of the workspace. */

@@ -45,7 +45,7 @@ const Failures = v.array(
 
 interface ConditionParts {
   readonly record: MachineRecord
-  /** That of its QEMU. */
+  /** The process id of the guest’s QEMU, which holds its tap devices. */
   readonly pid: number
   readonly isMoving: () => boolean
   /** Whether QEMU migrates the guest, also for a standby. */

@@ -24,11 +24,16 @@ export function hasMoved(atSource: Seen, atTarget: Seen): boolean {
 
 /** Whether the workload has ended with the process of its source. The source must report that, and the target must not run it. */
 export function diedWithSource(atSource: Seen, atTarget: Seen): boolean {
-  return isLost(atSource) && (atTarget === undefined || atTarget.state === 'moved')
+  return isLost(atSource) && (atTarget === undefined || hasGivenAway(atTarget, atSource))
 }
 
 export function diedWithTarget(atSource: Seen, atTarget: Seen): boolean {
-  return isLost(atTarget) && atSource?.state === 'moved'
+  return isLost(atTarget) && hasGivenAway(atSource, atTarget)
+}
+
+/** The last owner tells the node from which it had the workload of its end. That node says `moved` only until it has heard. */
+function hasGivenAway(atGiver: Seen, atOwner: Seen): boolean {
+  return atGiver?.state === 'moved' || (isLost(atGiver) && atGiver?.epoch === atOwner?.epoch && atGiver?.uid === atOwner?.uid)
 }
 
 function isLost(status: Seen): boolean {

@@ -195,7 +195,8 @@ test('without a group, other nodes tell the true end of a move whose source was 
     ['late', 'arrival', 'succeeded'],
   ] as const) {
     for (const each of [name, `${name}-idle`]) await east.programs.create({ name: each, program: 'kv', on: 'east' })
-    await north.workloads.get(`${name}-idle`).waitFor('running')
+    // Only a node that has heard of a workload by gossip can tell its loss. `waitFor` would ask the owner.
+    await expect.poll(() => north.workloads.list(), WAIT).toContainEqual(expect.objectContaining({ id: `${name}-idle` }))
     const { struck } = strikeAt(stage, { fault: 'source', event, delayMs: 0 })
     const moved = north.workloads.get(name).migrate('west', { key: name, exceedDowntime: true })
     await struck

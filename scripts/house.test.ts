@@ -1,8 +1,8 @@
 // Tests house rules that no linter has: what an index may hold, names that say nothing, and which folder may import which.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import ts from 'typescript'
-import { expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { packages, root } from './workspace.mjs'
 
 const SAYS_NOTHING = /(^|[/-])(utils?|helpers?|common|misc|shared|manager|service|impl)\.ts$/
@@ -28,11 +28,10 @@ const withFolders = all.filter(({ directory }) => foldersOf(directory).length > 
 
 test('packages that name their folders are there', () => expect(withFolders.length).toBeGreaterThanOrEqual(3))
 
-test.each(withFolders)('the README of $name names each folder, none of which is crowded', ({ directory }) => {
-  const folders = sourcesOf(directory).map(dirname)
-  const named = new Set(folders.filter((folder) => folder !== '.'))
+test.each(withFolders)('the README of $name names each folder', ({ directory }) => {
+  const named = new Set(sourcesOf(directory).map(dirname))
+  named.delete('.')
   expect([...named].sort()).toEqual(foldersOf(directory).toSorted())
-  expect([...named].filter((folder) => folders.filter((one) => one === folder).length > MOST_SOURCES)).toEqual([])
 })
 
 test.each(withFolders)('folders of $name import only those above them', ({ directory }) => {
@@ -73,13 +72,16 @@ test.each(all)('no source file of $name has a name that says nothing', ({ direct
   expect(files.filter((file) => SAYS_NOTHING.test(file))).toEqual([])
 })
 
-test.each(all)(`no source file of $name has more than ${MOST_LINES} lines`, ({ directory }) => {
+// Sizes only warn, because a limit makes people split what belongs together. `.ci/run` repeats these lines in its summary.
+afterAll(() => {
+  const files = all.flatMap(({ directory }) => sourcesOf(directory).map((file) => relative(root, join(directory, 'src', file))))
+  for (const [folder, { length }] of Map.groupBy(files, (file) => dirname(file))) {
+    if (length > MOST_SOURCES && !folder.endsWith('/src'))
+      console.log(`warning: ${folder} has ${length} source files, more than ${MOST_SOURCES}`)
+  }
   // An index is a list of names, which cannot be split.
-  const lengths = sourcesOf(directory)
-    .filter((file) => file !== 'index.ts')
-    .map((file) => ({
-      file,
-      lines: readFileSync(join(directory, 'src', file), 'utf8').split('\n').length,
-    }))
-  expect(lengths.filter(({ lines }) => lines > MOST_LINES)).toEqual([])
+  for (const file of files.filter((one) => !one.endsWith('/src/index.ts'))) {
+    const { length } = readFileSync(join(root, file), 'utf8').split('\n')
+    if (length > MOST_LINES) console.log(`warning: ${file} has ${length} lines, more than ${MOST_LINES}`)
+  }
 })

@@ -94,6 +94,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: "The client's longest wait in a move", ...PORT, metric: 'longest wait in the move' },
     { what: 'One connection to the guest', ...PORT, metric: 'one connection to the guest' },
   ],
+  bridge: [
+    { what: 'One connection to the guest', case: 'TCP and ping', metric: 'one connection to the guest' },
+    { what: 'One connection from the guest', case: 'TCP and ping', metric: 'one connection from the guest' },
+    { what: 'A ping', case: 'TCP and ping', metric: 'ping' },
+    { what: "The client's longest wait in a move", case: 'a move to its replica', metric: 'longest wait in the move' },
+  ].map((one) => ({ ...one, suite: 'bridge' })),
   keepers: [
     { what: 'A synced write', suite: 'keepers', case: 'a synced write, with the keeper 40 ms away', metric: 'median write' },
     { what: "From the host's death until the guest begins to boot on a replica", ...HOST_DEATH, metric: 'until the guest begins to boot' },

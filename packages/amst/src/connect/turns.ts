@@ -1,4 +1,4 @@
-import { disposable, onAbort } from '@dwcp/base'
+import { disposable, Semaphore } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 
 /** How many may run at once. A turn ends after `turnMs` at the latest, so that frozen peers do not hold up the dials to others. */
@@ -10,35 +10,24 @@ export interface TurnLimits {
 /** Bounds steps of dials that would all finish late, or all time out, if many ran at once. The others wait in order. */
 export class Turns {
   readonly #clock: Clock
-  readonly #limits: TurnLimits
-  readonly #waiting = new Set<PromiseWithResolvers<void>>()
-  #running = 0
+  readonly #turnMs: number
+  readonly #permits: Semaphore
 
-  constructor(clock: Clock, limits: TurnLimits) {
+  constructor(clock: Clock, { atOnce, turnMs }: TurnLimits) {
     this.#clock = clock
-    this.#limits = limits
+    this.#turnMs = turnMs
+    this.#permits = new Semaphore(atOnce)
   }
 
   /** Waits for a turn, which lasts until the result is disposed of. @throws the signal's reason. */
   async take(signal: AbortSignal): Promise<Disposable> {
-    if (this.#running < this.#limits.atOnce) this.#running += 1
-    else {
-      const waiter = Promise.withResolvers<void>()
-      this.#waiting.add(waiter)
-      using _abort = onAbort(signal, () => this.#waiting.delete(waiter) && waiter.reject(signal.reason))
-      await waiter.promise
-    }
-    const turn = disposable(() => {
+    const turn: Disposable = disposable(() => {
       late[Symbol.dispose]()
-      this.#pass()
+      this.#permits.release(turn)
     })
-    const late = this.#clock.after(this.#limits.turnMs, () => turn[Symbol.dispose]())
+    const granted = this.#permits.acquire(turn, signal)
+    if (!this.#permits.holders.has(turn)) await granted
+    const late = this.#clock.after(this.#turnMs, () => turn[Symbol.dispose]())
     return turn
-  }
-
-  #pass(): void {
-    const [next] = this.#waiting
-    if (next === undefined) this.#running -= 1
-    else if (this.#waiting.delete(next)) next.resolve()
   }
 }

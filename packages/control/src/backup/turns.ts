@@ -1,4 +1,4 @@
-import { disposable, unlessAborted } from '@dwcp/base'
+import { disposable, Semaphore } from '@dwcp/base'
 import type { OperationCall, ReportedProblem } from '@dwcp/core'
 import type { Clock } from '@dwcp/interface'
 
@@ -17,10 +17,16 @@ const PROBLEM_MS = { answer: 30_000, transfer: 3_600_000 } as const
 
 export type WaitKind = keyof typeof PROBLEM_MS
 
+interface User {
+  readonly job: Job
+  readonly done: PromiseWithResolvers<void>
+}
+
 /** Lets jobs take turns only for what they share, and says what each one waits for. */
 export class Turns {
   readonly #clock: Clock
-  readonly #holders = new Map<string, { readonly job: Job; readonly done: Promise<void> }>()
+  /** Has an entry for each thing that a job uses. */
+  readonly #locks = new Map<string, Semaphore<User>>()
   readonly #overdue = new Map<ReportedProblem, Job>()
 
   constructor(clock: Clock) {
@@ -28,22 +34,28 @@ export class Turns {
   }
 
   isTaken(what: string): boolean {
-    return this.#holders.has(what)
+    return this.#locks.has(what)
   }
 
   /** Runs `work` when no other job uses `what`. */
   async run<T>(job: Job, what: string, work: () => Promise<T>): Promise<T> {
-    for (let holder = this.#holders.get(what); holder !== undefined; holder = this.#holders.get(what)) {
-      using _waiting = this.wait(job, `${holder.job.title}, which uses ${what}`, 'transfer')
-      await unlessAborted(job.signal, holder.done)
-    }
-    const done = Promise.withResolvers<void>()
-    this.#holders.set(what, { job, done: done.promise })
+    const lock = this.#locks.get(what) ?? new Semaphore<User>(1)
+    this.#locks.set(what, lock)
+    const user: User = { job, done: Promise.withResolvers() }
+    const granted = lock.acquire(user, job.signal)
     try {
+      // The iterator also yields each later holder, so that a notice names the job that is in the way now.
+      for (const holder of lock.holders) {
+        if (holder === user) break
+        using _waiting = this.wait(job, `${holder.job.title}, which uses ${what}`, 'transfer')
+        await Promise.race([granted, holder.done.promise])
+      }
+      await granted
       return await work()
     } finally {
-      this.#holders.delete(what)
-      done.resolve()
+      lock.release(user)
+      if (lock.holders.size === 0 && this.#locks.get(what) === lock) this.#locks.delete(what)
+      user.done.resolve()
     }
   }
 
@@ -73,6 +85,6 @@ export class Turns {
 
   /** Resolves when no job has a turn. */
   async idle(): Promise<void> {
-    for (const { done } of this.#holders.values()) await done
+    for (const { holders } of this.#locks.values()) for (const { done } of holders) await done.promise
   }
 }

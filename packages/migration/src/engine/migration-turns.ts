@@ -1,4 +1,4 @@
-import { onAbort } from '@dwcp/base'
+import { Semaphore } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 
 /** The most workloads that migrate to one target at the same time: as many as a target accepts by default (`maxArrivals`). */
@@ -20,7 +20,12 @@ export interface MigrationTurns extends Disposable {
   keepRunning(): void
 }
 
-type Wish = 'leave' | 'stop'
+interface Migration {
+  /** Whether the target has prepared for it. */
+  isPrepared: boolean
+  /** Whether its standby has caught up. */
+  isWarm: boolean
+}
 
 /**
  * Keeps the pauses of workloads short that migrate to the same node. Few are stopped at the same time, and none while the target
@@ -38,11 +43,14 @@ export class TurnsByTarget {
 
 class TargetTurns {
   readonly #onUnused: () => void
-  readonly #migrating = new Set<object>()
-  readonly #preparing = new Set<object>()
-  readonly #stopped = new Set<object>()
-  readonly #warm = new WeakSet<object>()
-  readonly #waiting: Readonly<Record<Wish, Map<object, () => void>>> = { leave: new Map(), stop: new Map() }
+  /** Workloads stop before new migrations begin, so that those under way finish first. */
+  readonly #migrating: Semaphore<Migration> = new Semaphore(() =>
+    this.#stopped.holders.size + this.#stopped.waitingCount > 0 ? 0 : MAX_MIGRATING,
+  )
+  readonly #stopped: Semaphore<Migration> = new Semaphore(({ isWarm }) => {
+    if ([...this.#migrating.holders].some(({ isPrepared }) => !isPrepared)) return 0
+    return isWarm ? MAX_STOPPED_WARM : MAX_STOPPED
+  })
   #migrations = 0
 
   constructor(onUnused: () => void) {
@@ -50,66 +58,40 @@ class TargetTurns {
   }
 
   newMigration(): MigrationTurns {
-    const me = {}
+    const migration: Migration = { isPrepared: false, isWarm: false }
     let isOver = false
     this.#migrations++
-    const end = (...sets: readonly Set<object>[]): void => {
-      for (const set of sets) set.delete(me)
-      this.#admit()
-    }
     return {
-      waitToBegin: (signal) => this.#wait('leave', me, signal),
-      prepared: () => end(this.#preparing),
+      waitToBegin: async (signal) => {
+        signal.throwIfAborted()
+        await this.#migrating.acquire(migration, signal)
+      },
+      prepared: () => {
+        migration.isPrepared = true
+        this.#stopped.admit()
+      },
       waitToStop: async (signal, isWarm) => {
-        if (isOver || this.#stopped.has(me)) return false
-        if (isWarm) this.#warm.add(me)
-        const turn = this.#wait('stop', me, signal)
-        const mustWait = !this.#stopped.has(me)
-        await turn
+        if (isOver || this.#stopped.holders.has(migration)) return false
+        if (isWarm) migration.isWarm = true
+        signal.throwIfAborted()
+        const granted = this.#stopped.acquire(migration, signal)
+        const mustWait = !this.#stopped.holders.has(migration)
+        // If this wait is aborted, it holds up new migrations no longer.
+        await granted.finally(() => this.#migrating.admit())
         return mustWait
       },
-      keepRunning: () => end(this.#stopped),
+      keepRunning: () => {
+        this.#stopped.release(migration)
+        this.#migrating.admit()
+      },
       [Symbol.dispose]: () => {
         if (isOver) return
         isOver = true
-        end(this.#migrating, this.#preparing, this.#stopped)
+        migration.isPrepared = true
+        this.#stopped.release(migration)
+        this.#migrating.release(migration)
         if (--this.#migrations === 0) this.#onUnused()
       },
-    }
-  }
-
-  #wait(wish: Wish, who: object, signal: AbortSignal): Promise<void> {
-    const waiting = this.#waiting[wish]
-    return new Promise((resolve, reject) => {
-      signal.throwIfAborted()
-      const listener = onAbort(signal, () => {
-        waiting.delete(who)
-        reject(signal.reason)
-        this.#admit()
-      })
-      waiting.set(who, () => {
-        listener[Symbol.dispose]()
-        resolve()
-      })
-      this.#admit()
-    })
-  }
-
-  /** Lets workloads stop before new migrations begin, so that those under way finish and make room. */
-  #admit(): void {
-    const { leave, stop } = this.#waiting
-    for (const [who, begin] of stop) {
-      if (this.#preparing.size > 0 || this.#stopped.size >= (this.#warm.has(who) ? MAX_STOPPED_WARM : MAX_STOPPED)) break
-      stop.delete(who)
-      this.#stopped.add(who)
-      begin()
-    }
-    for (const [who, begin] of leave) {
-      if (stop.size > 0 || this.#stopped.size > 0 || this.#migrating.size >= MAX_MIGRATING) break
-      leave.delete(who)
-      this.#migrating.add(who)
-      this.#preparing.add(who)
-      begin()
     }
   }
 }

@@ -145,7 +145,7 @@ export class EffectRunner {
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
     // What this node refuses too is no reason to stay here.
     using _use = whyEffectsFail(this.#parts, workload, [use]) === undefined ? this.#program.noteUse(use) : undefined
-    await this.#turns.take()
+    const turn = await this.#turns.take()
     const timeoutMs = options.effectTimeoutMs ?? EFFECT_TIMEOUT_MS
     const what = effect.kind === 'fetch' ? 'fetch' : effect.name
     using abort = new LinkedAbort(signal).abortAfter(clock, timeoutMs, () =>
@@ -168,7 +168,7 @@ export class EffectRunner {
       if (isDwcpError(error, 'ERR_CORE_DENIED')) logger.warn({ workload, error }, 'an effect was refused')
       throw error
     } finally {
-      void this.#turns.end(this.#downloads.connectionOf(effect))
+      void this.#turns.end(turn, this.#downloads.connectionOf(effect))
     }
   }
 

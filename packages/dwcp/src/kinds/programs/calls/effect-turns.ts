@@ -1,3 +1,4 @@
+import { Semaphore } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 import type { Connection } from './downloads.js'
 
@@ -19,39 +20,39 @@ interface TurnParts {
  */
 export class EffectTurns {
   readonly #parts: TurnParts
-  /** The effects that wait for a turn, oldest first. */
-  readonly #waiting = new Set<() => void>()
-  /** The bodies that hold a turn. */
-  readonly #bodies = new Set<Connection>()
-  #openCount = 0
+  readonly #permits: Semaphore
+  /** The bodies that hold a turn, each with that turn. */
+  readonly #bodies = new Map<Connection, object>()
   #unreadCount = 0
   #nextLook: Disposable | undefined
 
   constructor(parts: TurnParts) {
     this.#parts = parts
+    this.#permits = new Semaphore(parts.maxOpen)
   }
 
-  async take(): Promise<void> {
-    if (this.#openCount < this.#parts.maxOpen) return void this.#openCount++
-    await new Promise<void>((resolve) => {
-      this.#waiting.add(resolve)
-      this.#planLook()
-    })
+  /** Waits for a turn, which the caller gives to `end` later. */
+  async take(): Promise<object> {
+    const turn = {}
+    const granted = this.#permits.acquire(turn)
+    this.#planLook()
+    await granted
+    return turn
   }
 
   /** Ends the turn of an effect that has its result, as soon as its body allows that. */
-  async end(body: Connection | undefined): Promise<void> {
-    if (body === undefined) return this.#pass()
-    this.#bodies.add(body)
+  async end(turn: object, body: Connection | undefined): Promise<void> {
+    if (body === undefined) return this.#permits.release(turn)
+    this.#bodies.set(body, turn)
     this.#planLook()
     await body.disconnected.promise
-    if (this.#bodies.delete(body)) this.#pass()
+    if (this.#bodies.delete(body)) this.#permits.release(turn)
     else this.#unreadCount--
     this.#planLook()
   }
 
   #planLook(): void {
-    if (this.#waiting.size > 0 && this.#bodies.size > 0) this.#nextLook ??= this.#parts.clock.after(LOOK_MS, () => this.#look())
+    if (this.#permits.waitingCount > 0 && this.#bodies.size > 0) this.#nextLook ??= this.#parts.clock.after(LOOK_MS, () => this.#look())
     else {
       this.#nextLook?.[Symbol.dispose]()
       this.#nextLook = undefined
@@ -60,19 +61,12 @@ export class EffectTurns {
 
   #look(): void {
     this.#nextLook = undefined
-    for (const body of this.#parts.isBehind() ? [] : this.#bodies) {
-      if (body.takeIsWanted() || this.#waiting.size === 0 || this.#unreadCount >= MAX_UNREAD_BODIES) continue
+    for (const [body, turn] of this.#parts.isBehind() ? [] : this.#bodies) {
+      if (body.takeIsWanted() || this.#permits.waitingCount === 0 || this.#unreadCount >= MAX_UNREAD_BODIES) continue
       this.#bodies.delete(body)
       this.#unreadCount++
-      this.#pass()
+      this.#permits.release(turn)
     }
     this.#planLook()
-  }
-
-  #pass(): void {
-    const [next] = this.#waiting
-    if (next === undefined) return void this.#openCount--
-    this.#waiting.delete(next)
-    next()
   }
 }

@@ -48,6 +48,9 @@ importers:
       acorn:
         specifier: 8.19.2
         version: 8.19.2
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
       cli-progress:
         specifier: 3.12.0
         version: 3.12.0
@@ -66,6 +69,9 @@ importers:
       highs:
         specifier: 1.15.4
         version: 1.15.4
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
       jose:
         specifier: 6.3.3
         version: 6.3.3
@@ -345,6 +351,12 @@ importers:
       '@dwcp/interface':
         specifier: workspace:^
         version: link:../interface
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -391,12 +403,18 @@ importers:
       '@dwcp/telemetry':
         specifier: workspace:^
         version: link:../telemetry
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
       cli-progress:
         specifier: 3.12.0
         version: 3.12.0
       commander:
         specifier: 15.1.0
         version: 15.1.0
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
     devDependencies:
       '@dwcp/base':
         specifier: workspace:*
@@ -530,6 +548,12 @@ importers:
       '@dwcp/program':
         specifier: workspace:^
         version: link:../program
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
       valibot:
         specifier: 1.6.0
         version: 1.6.0(typescript@6.0.3)
@@ -594,6 +618,12 @@ importers:
       '@msgpack/msgpack':
         specifier: 3.1.5
         version: 3.1.5
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
       valibot:
         specifier: 1.6.0
         version: 1.6.0(typescript@6.0.3)
@@ -836,6 +866,12 @@ importers:
       '@msgpack/msgpack':
         specifier: 3.1.5
         version: 3.1.5
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
       valibot:
         specifier: 1.6.0
         version: 1.6.0(typescript@6.0.3)
@@ -950,9 +986,15 @@ importers:
       acorn:
         specifier: 8.19.2
         version: 8.19.2
+      chardet:
+        specifier: 2.2.4
+        version: 2.2.4
       esbuild:
         specifier: 0.28.2
         version: 0.28.2
+      iconv-lite:
+        specifier: 1.1.0
+        version: 1.1.0
     devDependencies:
       '@dwcp/base':
         specifier: workspace:*
@@ -2892,6 +2934,9 @@ packages:
     resolution: {integrity: sha512-kWWXztvZ5SBQV+eRgKFeh8q5sLuZY2+8WUIzlxWVTg+oGwY14qylx1KbKzHd8P6ZYkAg0xyIDU9JMHhyJMZ1jw==}
     engines: {node: '>=10'}
 
+  chardet@2.2.4:
+    resolution: {integrity: sha512-PVKeYbvuJo+yzSXwS5nB1cXN8XpcjCg/gvJBai76v6uk9ImE/GFyE3uPYVYPKCLNF9bNgQLQCJYqW0lyWLtrXg==}
+
   chokidar@5.0.0:
     resolution: {integrity: sha512-TQMmc3w+5AxjpL8iIiwebF73dRDF4fBIieAqGn9RGCWaEVwQ6Fb2cGe31Yns0RRIzii5goJ1Y7xbMwo1TxMplw==}
     engines: {node: '>= 20.19.0'}
@@ -3191,6 +3236,10 @@ packages:
   human-signals@2.1.0:
     resolution: {integrity: sha512-B4FFZ6q/T2jhhksgkbEW3HBvWIfDW85snkQgawt07S7J5QXTk6BkNV+0yAeZrM5QpMAdYlocGoljn0sJ/WQkFw==}
     engines: {node: '>=10.17.0'}
+
+  iconv-lite@1.1.0:
+    resolution: {integrity: sha512-HCqqdKMAEvEAuqJlIZumBnJpQrwbcp3i9c0CkyZ7O+o8JZtgcAUKaKQ9/JpCNF/IMrxPPiESDA0WIzRVxfDnqg==}
+    engines: {node: '>=20'}
 
   immer@11.2.26:
     resolution: {integrity: sha512-NHZ1azJ8XTJY0eShnZuSFlvWY+jwtmpx1J69sXHssT9Fl9teTT1en/Majtd/2Ya6JlQwdlwBgKXECybMjgPdqw==}
@@ -5292,6 +5341,8 @@ snapshots:
 
   char-regex@1.0.2: {}
 
+  chardet@2.2.4: {}
+
   chokidar@5.0.0:
     dependencies:
       readdirp: 5.1.1
@@ -5556,6 +5607,8 @@ snapshots:
       toidentifier: 1.0.1
 
   human-signals@2.1.0: {}
+
+  iconv-lite@1.1.0: {}
 
   immer@11.2.26: {}
 

@@ -118,7 +118,7 @@ const all = packages()
 
 describe.each(all)('$name', ({ name, directory, manifest }) => {
   const allowed = MAY_IMPORT[name]
-  const imports = importsOf(directory).filter(({ specifier }) => specifier !== BASE || name === INTERFACE)
+  const imports = importsOf(directory).filter(({ specifier }) => ![BASE, `${BASE}/text`].includes(specifier) || name === INTERFACE)
 
   test('has its place in the list of arrows', () => {
     expect(allowed).toBeDefined()

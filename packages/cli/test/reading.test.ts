@@ -1,4 +1,4 @@
-// Each file that a user names has a limit, and may be saved in any usual encoding. A command that watches ends with its reader.
+// Each file that a user names has a limit, and is refused unless its encoding is certain. A command that watches ends with its reader.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -27,15 +27,19 @@ test.each([
   expect(status).not.toBe(0)
 })
 
-test('a table of Windows-1252, or of UTF-16 without a mark, gives the same as one of UTF-8', async () => {
+test('a table of UTF-16 with a mark gives the same as one of UTF-8, and one without it or of Windows-1252 is refused', async () => {
   const table = `trace;time_s;mbps\r\n${Array.from({ length: 12 }, (_, at) => `A–B;${at};5${at},5\r\n`).join('')}`
-  const results = []
-  for (const bytes of [Buffer.from(table), Buffer.from(table.replaceAll('–', '\x96'), 'latin1'), Buffer.from(table, 'utf16le')]) {
+  const forecast = (bytes: Buffer) => {
     writeFileSync(join(home, 'table.csv'), bytes)
-    results.push((await run('forecast', join(home, 'table.csv'), '--json')).stdout)
+    return run('forecast', join(home, 'table.csv'), '--json')
   }
-  expect(results[0]).toContain('"trace":"A–B"')
-  expect(new Set(results).size).toBe(1)
+  const { stdout } = await forecast(Buffer.from(table))
+  expect(stdout).toContain('"trace":"A–B"')
+  expect((await forecast(Buffer.from(`\uFEFF${table}`, 'utf16le'))).stdout).toBe(stdout)
+  for (const bytes of [Buffer.from(table.replaceAll('–', '\x96'), 'latin1'), Buffer.from(table, 'utf16le')]) {
+    const refused = await forecast(bytes)
+    expect([refused.status, refused.stdout + refused.stderr]).toEqual([2, expect.stringMatching(/table\.csv .*save it as UTF-8/)])
+  }
 })
 
 test('watches end when their reader has, and kv get --raw gives the bytes of a value', async () => {

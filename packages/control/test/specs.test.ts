@@ -30,11 +30,15 @@ test.for<[string, string | Uint8Array]>([
   ['a byte order mark and CRLF', `\uFEFF${YAML.replaceAll('\n', '\r\n')}`],
   ['CR alone', YAML.replaceAll('\n', '\r')],
   ['UTF-16', Buffer.from(`\uFEFF${YAML}`, 'utf16le')],
-  ['UTF-16 in the other byte order', Buffer.from(YAML, 'utf16le').swap16()],
-  ['Windows-1252', Buffer.from(YAML, 'latin1')],
+  ['UTF-16 in the other byte order', Buffer.from(`\uFEFF${YAML}`, 'utf16le').swap16()],
   ['JSON with tabs', JSON.stringify(WRITTEN, undefined, '\t')],
 ])('reads %s', async ([, content]) => {
   expect(await read(content)).toEqual([{ ...WRITTEN[0], program: counter(1) }, WRITTEN[1]])
+})
+
+test.each(['latin1', 'utf16le'] as const)('refuses a file in %s without a byte order mark', async (encoding) => {
+  const refusal = { code: 'ERR_CONTROL_SPEC', message: expect.stringMatching(/shop\.yaml .*save it as UTF-8/) }
+  await expect(read(Buffer.from(YAML, encoding))).rejects.toMatchObject(refusal)
 })
 
 test.each(['[', '- ', '{ a: '])('refuses a file that is nested without end by %j', async (opening) => {

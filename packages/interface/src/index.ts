@@ -51,7 +51,6 @@ export {
 export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAULT_CLASSES, resolveClasses } from './class-shares.js'
 export { type Clock, type Random, systemClock } from './clock.js'
 export type { DecodeLimits, Decoder, Encoder, EncoderStats, StateCodec } from './codec.js'
-export { decodeText } from './decode-text.js'
 export { type BootOrder, type DiskStore, uidOfDisks, type WorkloadDisks } from './disks.js'
 export type {
   DriverCapabilities,

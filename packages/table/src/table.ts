@@ -108,7 +108,7 @@ export function readTable(text: string, options: TableOptions): readonly TableRo
 }
 
 function checkArguments(text: unknown, options: Partial<TableOptions> | undefined): void {
-  if (typeof text !== 'string') throw new TypeError('text must be a string: decodeText of @dwcp/interface decodes the bytes of a file')
+  if (typeof text !== 'string') throw new TypeError('text must be a string: decode the bytes of a file first, as TextDecoder does')
   if (typeof options?.code !== 'string') throw new TypeError('options.code must be a string')
   for (const name of ['needed', 'numbers'] as const) {
     const columns = options[name]

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
-import { decodeText } from '@dwcp/interface'
+import { decodeFile } from '@dwcp/base/text'
 import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
 
@@ -17,7 +17,7 @@ export async function readText(path: string, name: string): Promise<string> {
   }
 }
 
-/** Reads the text of a table, or the standard input for `-`. @throws `ERR_CLI_USAGE` past the limit; the system's error */
+/** Reads the text of a table, or the standard input for `-`. @throws `ERR_CLI_USAGE` past the limit, or if it is no text; the system's error */
 export const readTableText = (path: string): Promise<string> => readDecoded(path, TABLE_BYTES_MAX)
 
 /** Removes the blanks that terminals and mail programs leave at the ends of lines, since certificates cannot be read with them. */
@@ -30,7 +30,8 @@ export async function writeText(text: string, path: string | undefined, output: 
 }
 
 async function readDecoded(path: string, maxBytes: number): Promise<string> {
-  return decodeText(await (path === '-' ? readInput(maxBytes) : readFileLimited(path, { maxBytes, refuse: usageError })))
+  if (path === '-') return decodeFile(await readInput(maxBytes), 'the standard input', usageError)
+  return decodeFile(await readFileLimited(path, { maxBytes, refuse: usageError }), path, usageError)
 }
 
 /** Reads the standard input. @throws `ERR_CLI_USAGE` as soon as the limit is exceeded, because the input may be endless. */

@@ -134,7 +134,9 @@ async function readSecret(name: string, file: string | undefined): Promise<strin
   const [{ readText }, { whyNoEnvName }] = await Promise.all([import('./env-file.js'), import('@dwcp/program/wire')])
   const why = whyNoEnvName(name)
   if (why !== undefined) throw usageError(`that is no name of a secret: ${why}`)
-  const value = file === undefined && process.stdin.isTTY ? await askUnseen(name) : (await readText(file ?? '-')).replace(/\r?\n$/, '')
+  const refuse = (message: string): Error => usageError(`${message}. If the value of ${name} is no text, encode it with base64 first`)
+  const value =
+    file === undefined && process.stdin.isTTY ? await askUnseen(name) : (await readText(file ?? '-', refuse)).replace(/\r?\n$/, '')
   if (value === '') throw usageError(`the value of ${name} is empty: type it, pipe it in, or name its file with --file`)
   if (value.includes('\0')) throw usageError(`the value of ${name} is no text: encode it with base64 first`)
   return value

@@ -1,5 +1,5 @@
 import { readFileLimited, readStreamLimited } from '@dwcp/base'
-import { decodeText } from '@dwcp/interface'
+import { decodeFile } from '@dwcp/base/text'
 import { whyNoEnvName } from '@dwcp/program/wire'
 import { usageError } from '../errors.js'
 
@@ -9,9 +9,10 @@ const QUOTED = /"((?:[^"\\]|\\[^])*)"|'([^']*)'|`([^`]*)`/y
 const REST_OF_LINE = /[^\n]*\n?/y
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
 
-/** Reads a file, or the standard input for `-`, in any usual encoding. */
-export async function readText(file: string): Promise<string> {
-  return decodeText(await (file === '-' ? readStreamLimited(process.stdin, 'the standard input', LIMIT) : readFileLimited(file, LIMIT)))
+/** Reads a file, or the standard input for `-`. @throws `ERR_CLI_USAGE` */
+export async function readText(file: string, refuse: (message: string) => Error = usageError): Promise<string> {
+  const name = file === '-' ? 'the standard input' : file
+  return decodeFile(await (file === '-' ? readStreamLimited(process.stdin, name, LIMIT) : readFileLimited(file, LIMIT)), name, refuse)
 }
 
 /**

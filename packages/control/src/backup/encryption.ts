@@ -131,7 +131,7 @@ function openChunk(key: Buffer, index: number, sealed: Uint8Array): Buffer {
 
 export const wrongPassphrase = (file: string): Error => backupError(`the passphrase in ${file} is not the one of this backup`)
 
-/** The passphrase is the first line of the file, whichever editor has written it. */
+/** The passphrase is the first line of the file, whichever editor has written it. Stored backups depend on just this decoding. */
 export async function keyFrom(file: string, salt: Uint8Array): Promise<Buffer> {
   const bytes = await readFileLimited(file, { maxBytes: 4096 })
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf8'

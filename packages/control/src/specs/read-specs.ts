@@ -1,7 +1,8 @@
 import { access } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
-import { decodeText, isDwcpError, type WorkloadImage } from '@dwcp/interface'
+import { decodeFile } from '@dwcp/base/text'
+import { isDwcpError, type WorkloadImage } from '@dwcp/interface'
 import type { CST } from 'yaml'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
 import { isSealed, SEED_PARTS } from './cloud-init.js'
@@ -37,7 +38,8 @@ export async function readSpecs(
       throw refusal([`${name} cannot be read: ${messageOf(error)}`])
     },
   )
-  const { placeOf, values } = await parse(decodeText(bytes).replaceAll(/\r\n?/g, '\n'), name)
+  const text = await decodeFile(bytes, name, (message) => refusal([message]))
+  const { placeOf, values } = await parse(text.replaceAll(/\r\n?/g, '\n'), name)
   if (values.length === 0) throw refusal([`${name} has no spec`])
   const modules = new Map<string, Uint8Array>()
   const images = new Map<string, WorkloadImage>()
@@ -90,7 +92,9 @@ async function openMachine(spec: WorkloadSpec, folder: string, placeOf: (...path
   for (const part of SEED_PARTS) {
     const path = cloudInit[part]
     if (path === undefined || isSealed(path) || path.includes('\n')) continue
-    cloudInit[part] = await readFileLimited(resolve(folder, path), LIMIT).then(decodeText, refuseAt('cloudInit', part))
+    cloudInit[part] = await readFileLimited(resolve(folder, path), LIMIT)
+      .then((bytes) => decodeFile(bytes, path))
+      .catch(refuseAt('cloudInit', part))
   }
   return withImages({ ...spec, ...(spec.cloudInit && { cloudInit }) }, async (image, ...path) =>
     typeof image === 'string' && !isDigest(image)

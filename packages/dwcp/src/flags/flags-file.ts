@@ -1,6 +1,7 @@
 import { unwatchFile, watchFile } from 'node:fs'
 import { messageOf, readFileLimited } from '@dwcp/base'
-import { DwcpError, decodeText, type Logger } from '@dwcp/interface'
+import { decodeFile } from '@dwcp/base/text'
+import { DwcpError, type Logger } from '@dwcp/interface'
 import { FLAG_DEFAULTS, type Flags, parseFlags } from './flags.js'
 
 /** How often the file is checked, which costs one `stat`. A roll-back must take effect within 5 s. */
@@ -47,5 +48,5 @@ export async function watchFlags(path: string | undefined, onChange: (status: Fl
 
 async function readFlags(path: string): Promise<Flags> {
   const refuse = (message: string): Error => new DwcpError('ERR_CORE_FLAGS', message)
-  return parseFlags(decodeText(await readFileLimited(path, { maxBytes: MAX_FILE_BYTES, refuse })), path)
+  return parseFlags(await decodeFile(await readFileLimited(path, { maxBytes: MAX_FILE_BYTES, refuse }), path, refuse), path)
 }

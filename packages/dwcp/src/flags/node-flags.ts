@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { isSystemError, readFileLimited, replaceFile } from '@dwcp/base'
-import { decodeText, type Logger } from '@dwcp/interface'
+import type { Logger } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf, type FlagOrder, flagsSetBy, mergeOrders, OrdersSchema } from './flag-orders.js'
 import { type FlagsStatus, watchFlags } from './flags-file.js'
@@ -77,7 +77,7 @@ function withOrders(own: FlagsStatus, orders: readonly FlagOrder[]): FlagsStatus
 async function readOrders(path: string, { fleet, formerFleet, logger }: NodeFlagsOptions): Promise<readonly FlagOrder[]> {
   try {
     const bytes = await readFileLimited(path, { maxBytes: MAX_STORED_BYTES })
-    const stored = v.parse(Stored, JSON.parse(decodeText(bytes)))
+    const stored = v.parse(Stored, JSON.parse(bytes.toString()))
     return stored.fleet === fleet || stored.fleet === formerFleet ? stored.orders : []
   } catch (error) {
     if (!isSystemError(error, 'ENOENT')) logger.warn({ path, error }, 'the stored flags cannot be read; this node learns them from another')

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { codeOf, messageOf, parseJsonText, readFileLimited, similarWord } from '@dwcp/base'
+import { decodeFile } from '@dwcp/base/text'
 import type { DurableSettings } from '@dwcp/interface'
-import { decodeText } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from './errors.js'
 import { ALLOW_FORMS, allowsNothing, PORT_FORMS, parseAllowed, parsePort } from './network/addresses.js'
@@ -199,7 +199,7 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
   const bytes = await readFileLimited(file, { maxBytes: MAX_FILE_BYTES }).catch(async (error: unknown) => {
     throw refusal(codeOf(error) === 'ENOENT' ? await whyMissing(folder, name) : `${file} cannot be read: ${messageOf(error)}`, error)
   })
-  const value = parseJsonText(decodeText(bytes), (reason, cause) => refusal(`${file} is not JSON: ${reason}`, cause))
+  const value = parseJsonText(await decodeFile(bytes, file, refusal), (reason, cause) => refusal(`${file} is not JSON: ${reason}`, cause))
   const result = v.safeParse(v.strictObject(KEYS, 'must be an object such as { "memory": "512MiB" }'), value)
   if (!result.success) throw refusal(`${file}: ${explain(result.issues)}`)
   const { cloudInit, firmware, ...keys } = result.output

@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto'
 import { basename, dirname, resolve } from 'node:path'
-import { decodeText } from '@dwcp/interface'
 import type { BuildFailure, Plugin } from 'esbuild'
 import { ProgramError } from '../messages/program-error.js'
 import { DEFINED, type MissingGlobal, missingGlobals, warningsOf } from './globals.js'
 import { pages, reporting } from './pages.js'
-import { inWords, readSource, refusals } from './refusals.js'
+import { decodeSource, inWords, readSource, refusals } from './refusals.js'
 
 /** The user's code with its libraries, as one script. */
 export interface Bundle {
@@ -59,7 +58,7 @@ export async function bundle(file: string, onFile: (path: string) => void): Prom
     hashes.push(sha256(content))
     contents.set(name, content)
     const isUsed = (metafile.outputs['program.js']?.inputs[name]?.bytesInOutput ?? 0) > 0
-    if (isUsed && /\.([cm]?[jt]s|[jt]sx)$/i.test(name)) uses.push(...(await missingGlobals(name, decodeText(content))))
+    if (isUsed && /\.([cm]?[jt]s|[jt]sx)$/i.test(name)) uses.push(...(await missingGlobals(name, await decodeSource(name, content))))
   }
   for (const path of ofPages) hashes.push(sha256(await readSource(path)))
   const [map = '', code = ''] = outputFiles.map(({ text }) => text)

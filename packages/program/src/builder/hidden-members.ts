@@ -1,9 +1,9 @@
 // Finds the members that TypeScript's classes declare `private` or `protected`, which the bundler removes with the types. The bundle's code
 // stays as it is, since the digests of released migrations depend on it.
-import { decodeText } from '@dwcp/interface'
 import { eachMapping, originalPositionFor, TraceMap } from '@jridgewell/trace-mapping'
 import { ProgramError } from '../messages/program-error.js'
 import type { Bundle } from './bundle.js'
+import { decodeSource } from './refusals.js'
 import { type Node, readSyntax } from './syntax.js'
 
 /** A line from 1, and a column from 0. */
@@ -33,7 +33,7 @@ const VARIABLE = /^[\p{ID_Continue}$.]+$/u
 export async function hiddenMembersOf(code: string, { inputs, map }: Bundle): Promise<string> {
   const byFile = new Map<string, readonly Member[]>()
   for (const [file, content] of inputs) {
-    const members = /\.([cm]?ts|tsx)$/i.test(file) ? await membersIn(file, decodeText(content)) : []
+    const members = /\.([cm]?ts|tsx)$/i.test(file) ? await membersIn(file, await decodeSource(file, content)) : []
     if (members.length > 0) byFile.set(file, members)
   }
   if (byFile.size === 0) return '[]'

@@ -1,7 +1,7 @@
 // Bundles the scripts of a page that a class imports, so that one module holds a whole web application.
 import { existsSync } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
-import { decodeText } from '@dwcp/interface'
+import { decodeFile } from '@dwcp/base/text'
 import type { BuildFailure, Metafile, PartialMessage, Plugin, PluginBuild } from 'esbuild'
 import { readSource } from './refusals.js'
 
@@ -34,7 +34,7 @@ export function pages(sources: Set<string>, onFile: (path: string) => void): Plu
     name: 'pages',
     setup(build) {
       build.onLoad({ filter: /\.html$/, namespace: 'file' }, async ({ path }) => {
-        const html = decodeText(await readSource(path))
+        const html = await decodeFile(await readSource(path), path)
         let contents = ''
         let end = 0
         for (const { 0: element, 1: attributes = '', index } of html.matchAll(SCRIPT)) {

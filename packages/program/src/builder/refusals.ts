@@ -1,7 +1,7 @@
 import { isBuiltin } from 'node:module'
 import { relative } from 'node:path'
 import { readFileLimited } from '@dwcp/base'
-import { decodeText } from '@dwcp/interface'
+import { decodeFile } from '@dwcp/base/text'
 import type { Message, Plugin } from 'esbuild'
 import { ProgramError } from '../messages/program-error.js'
 import { IN_APPLICATION, missingGlobals } from './globals.js'
@@ -19,10 +19,18 @@ const INSTEAD: readonly (readonly [RegExp, string])[] = [
 ]
 /** Packages that do nothing but load a native module. */
 const NATIVE = /\.node$|^(bindings|node-gyp-build|node-gyp-build-optional-packages|(@mapbox\/)?node-pre-gyp)$/
+const OF_LIBRARY = /(^|[\\/])node_modules[\\/]/
+
+const buildError = (message: string): Error => new ProgramError('ERR_PROGRAM_BUILD', message)
 
 /** Reads a file of the program. A larger one could not fit into a module that a node takes. */
 export function readSource(path: string): Promise<Buffer> {
-  return readFileLimited(path, { maxBytes: 64 << 20, refuse: (message) => new ProgramError('ERR_PROGRAM_BUILD', message) })
+  return readFileLimited(path, { maxBytes: 64 << 20, refuse: buildError })
+}
+
+/** Decodes a file of the program. esbuild reads those of libraries by itself, and takes them for UTF-8 whatever they hold. */
+export async function decodeSource(path: string, content: Buffer): Promise<string> {
+  return OF_LIBRARY.test(path) ? content.toString() : decodeFile(content, path, buildError)
 }
 
 /** Refuses what would only fail later, on the node. */
@@ -30,8 +38,8 @@ export const refusals: Plugin = {
   name: 'refusals',
   setup(build) {
     build.onLoad({ filter: /\.([cm]?[jt]s|[jt]sx)$/i }, async ({ path }) => {
-      if (/[\\/]node_modules[\\/]/.test(path)) return undefined
-      const contents = decodeText(await readSource(path))
+      if (OF_LIBRARY.test(path)) return undefined
+      const contents = await decodeSource(path, await readSource(path))
       const uses = await missingGlobals(relative(build.initialOptions.absWorkingDir ?? '', path), contents)
       return {
         contents,

@@ -42,7 +42,17 @@ const ENTRIES = `simulated.entries = {
 /** With this a node prompts a garbage collection, which here would be one of the whole simulator. */
 const PROMPTS_COLLECTION = 'void new ArrayBuffer(PRESSURE_BYTES)'
 /** Large libraries that no simulated process needs. */
-const LEFT_OUT = ['esbuild', 'highs', '@automerge/automerge', '@aws-sdk/*', '@azure/*', '@google-cloud/*', '@opentelemetry/*']
+const LEFT_OUT = [
+  'esbuild',
+  'highs',
+  'chardet',
+  'iconv-lite',
+  '@automerge/automerge',
+  '@aws-sdk/*',
+  '@azure/*',
+  '@google-cloud/*',
+  '@opentelemetry/*',
+]
 
 /** These calls go through the simulator, which so can set options that no flag of `dwcp node` sets, and look at the node. */
 const HOOKS: readonly Edit[] = [

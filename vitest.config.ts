@@ -9,6 +9,9 @@ const ALONE = ['**/*.alone.test.ts']
 // In its long form this oracle runs 18 nodes against deadlines, and then keeps all cores busy for ten minutes.
 if (process.env['DWCP_WHOLE'] === '1') ALONE.push('packages/cli/test/gray/gray-oracle.scenario.test.ts')
 
+/** Tests that start nodes and take seconds. They have a command of their own, `test:nodes`, which ends with those above. */
+const NODES = '**/*.nodes.test.ts'
+
 /** Tests that start many processes or virtual machines. They have a command of their own, `test:scenarios`. */
 const SCENARIOS = '**/*.scenario.test.ts'
 const LEFT_OUT = process.env['DWCP_QUICK'] === '1' ? SLOW_SCENARIOS : []
@@ -49,8 +52,13 @@ export default defineConfig({
           ...shared,
           name: 'packages',
           include: ['packages/*/{src,test,training}/**/*.test.ts', 'benchmarks/{corpora,wanlab,harness,suites}/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ...ALONE, SCENARIOS],
+          exclude: [...configDefaults.exclude, ...ALONE, NODES, SCENARIOS],
         },
+      },
+      {
+        ssr,
+        plugins: [sharedBuilds],
+        test: { ...shared, name: 'nodes', include: [`{packages/*/{src,test},benchmarks/{harness,suites},scripts}/${NODES}`] },
       },
       {
         ssr,
@@ -63,7 +71,7 @@ export default defineConfig({
           exclude: [...configDefaults.exclude, ...ALONE, ...LEFT_OUT],
         },
       },
-      { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES, SCENARIOS] } },
+      { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES, NODES, SCENARIOS] } },
       { test: { ...scripts, name: 'manual', include: MANUAL } },
       { test: { ...scripts, name: 'gates', include: GATES } },
       { test: { name: 'deploy', include: DEPLOY, testTimeout: 600_000, hookTimeout: 600_000 } },

@@ -1,14 +1,15 @@
-// Fails if a package has too few covered lines, in the runs of `npm test` and `test:scenarios` with DWCP_COVERAGE=1 together.
+// Fails if a package has too few covered lines, in the runs of all tiers with DWCP_COVERAGE=1 together.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { COVERAGE_REPORT, coverageByPackage, coverageFolder, coverageTable, packagesBelowFloor } from './coverage.mjs'
 import { linesRunElsewhere } from './process-coverage.mjs'
+import { TIERS } from './test-tiers.mjs'
 import { readJson } from './workspace.mjs'
 
-const runs = ['test', 'scenarios'].map((name) => {
+const runs = Object.keys(TIERS).map((name) => {
   const report = join(coverageFolder(name), COVERAGE_REPORT)
   if (existsSync(report)) return { byFile: readJson(report), elsewhere: linesRunElsewhere(join(coverageFolder(name), 'processes')) }
-  console.error('check:coverage: first run npm test and npm run test:scenarios, both with DWCP_COVERAGE=1')
+  console.error('check:coverage: first run npm test, npm run test:nodes and npm run test:scenarios, each with DWCP_COVERAGE=1')
   return process.exit(1)
 })
 const coverage = coverageByPackage(runs)

@@ -1,6 +1,7 @@
 /**
- * The scenarios for which the check of each commit has no time. Most take more than 40 s beside others on a Xeon at 2.0 GHz. As slow, but
- * not listed, are those of 3.0.0's and 3.1.0's files, the moves of machines, and the oracles of durable machines and of gray faults.
+ * The scenarios of which a commit runs only some: touched-scenarios.ts chooses them. Most take more than 40 s beside others on a Xeon at
+ * 2.0 GHz. As slow, but not listed, are those of 3.0.0's and 3.1.0's files, the moves of machines, and the oracles of durable machines and
+ * of gray faults.
  */
 export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/access.scenario.test.ts',

@@ -5,14 +5,21 @@ import { root } from './workspace.mjs'
 const SHOWN = 10
 
 /**
- * Lists the files that took longest, with their seconds.
+ * Lists the seconds of each package's files in sum, and the files that took longest.
  *
  * @param {readonly { name: string, startTime: number, endTime: number }[]} files what vitest's `json` reporter writes
  */
 export function slowestFiles(files) {
-  const slowest = files
-    .map(({ name, startTime, endTime }) => ({ name: relative(root, name), seconds: (endTime - startTime) / 1000 }))
+  const times = files.map(({ name, startTime, endTime }) => ({ name: relative(root, name), seconds: (endTime - startTime) / 1000 }))
+  const sums = [...Map.groupBy(times, ({ name }) => /^(packages\/)?[^/]*/.exec(name)?.[0])].map(([name, own]) => ({
+    name,
+    seconds: own.reduce((sum, { seconds }) => sum + seconds, 0),
+  }))
+  return ['sums by package:', ...rowsOf(sums), 'slowest files:', ...rowsOf(times).slice(0, SHOWN)].join('\n')
+}
+
+function rowsOf(times) {
+  return times
     .toSorted((left, right) => right.seconds - left.seconds)
-    .slice(0, SHOWN)
-  return ['slowest files:', ...slowest.map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}`)].join('\n')
+    .map(({ name, seconds }) => `${seconds.toFixed(1).padStart(7)} s  ${name}`)
 }

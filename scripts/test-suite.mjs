@@ -9,7 +9,7 @@ import { FIFTH_RELEASE, FOURTH_RELEASE, LAST_RELEASE, releasedBuild, SIXTH_RELEA
 import { installSystemPackages } from './system-packages.mjs'
 import { root, show, toolEnv } from './workspace.mjs'
 
-/** The sizes of the long forms, of which `npm test` takes a fixed share. */
+/** The sizes of the long forms, of which each commit takes a fixed share. */
 const LONG_SIZES = {
   DWCP_WHOLE: '1',
   DWCP_KILLS: '200',

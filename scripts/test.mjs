@@ -1,27 +1,28 @@
-// Runs the whole suite in one vitest, and ends with one line `N passed, N failed`. Arguments go to vitest.
-// With DWCP_COVERAGE=1, as `.ci/run --all` sets it, the whole suite and the scenarios record their coverage for `check:coverage`.
+// Runs tests in one vitest, and ends with one line `N passed, N failed`. Without a filter it runs the quick tier, or the one that
+// `--tier=NAME` names. Other arguments go to vitest.
+// With DWCP_COVERAGE=1, as `.ci/run --all` sets it, each whole tier records its coverage for `check:coverage`.
 // What is drawn at random follows from DWCP_SEED, which is 1 unless it is set: each commit is judged alike.
 import { copyFileSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 import { COVERAGE_REPORT, coverageFolder } from './coverage.mjs'
 import { slowestFiles } from './slowest-files.mjs'
+import { TIERS } from './test-tiers.mjs'
 import { offlineEnv, readJson, root, show } from './workspace.mjs'
-
-/** How long a run may take on two cores. A longer one prints a warning, unless it is of the long forms. */
-const LIMIT_MINUTES = 12
 
 const startMs = performance.now()
 const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length
 const idleMsAtStart = idleMs()
-const parameters = process.argv.slice(2)
-const narrowed = parameters.some((one) => !one.startsWith('-') || /^(-t|--(testNamePattern|project|changed|shard|dir)\b)/.test(one))
-const isWhole = !narrowed
-const areScenarios = parameters.join(' ') === '--project=scenarios'
-const measured = (isWhole || areScenarios) && process.env['DWCP_COVERAGE'] === '1'
+const given = process.argv.slice(2)
+const namedTier = given.find((one) => one.startsWith('--tier='))?.slice('--tier='.length)
+const tier = namedTier ?? 'test'
+const parameters = given.filter((one) => !one.startsWith('--tier='))
+const isWhole = !parameters.some((one) => !one.startsWith('-') || /^(-t|--(testNamePattern|project|changed|shard|dir)\b)/.test(one))
+const isLongForm = process.env['DWCP_WHOLE'] === '1'
+const measured = isWhole && process.env['DWCP_COVERAGE'] === '1'
 const reportFile = join(root, 'coverage', 'vitest.json')
 const coverageFile = join(root, 'coverage', COVERAGE_REPORT)
-const recorded = coverageFolder(areScenarios ? 'scenarios' : 'test')
+const recorded = coverageFolder(tier)
 const elsewhere = join(recorded, 'processes')
 
 rmSync(reportFile, { force: true })
@@ -40,8 +41,9 @@ const env = {
 }
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs')
 const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]
-const suite = ['packages', 'repository', 'alone', ...(process.env['DWCP_WHOLE'] === '1' ? ['scenarios'] : [])]
-const projects = narrowed ? [] : suite.map((name) => `--project=${name}`)
+const suite = isLongForm && namedTier === undefined ? Object.values(TIERS) : [TIERS[tier]]
+// A filter without a tier reaches the files of all projects.
+const projects = isWhole || namedTier !== undefined ? suite.flatMap((one) => one.projects).map((name) => `--project=${name}`) : []
 const words = [vitest, 'run', ...reporters, ...projects, ...(measured ? ['--coverage'] : []), ...parameters]
 const runnerCode = show(process.execPath, words, { env })
 
@@ -52,8 +54,10 @@ const { passed, failed, reasons, skipped } = count(report)
 console.log(slowestFiles(report.testResults))
 const minutes = (performance.now() - startMs) / 60_000
 console.log(`the cores were idle for ${((idleMs() - idleMsAtStart) / 1000).toFixed(0)} of ${(minutes * 60).toFixed(0)} s`)
-if (isWhole && process.env['DWCP_WHOLE'] !== '1' && minutes > LIMIT_MINUTES)
-  console.log(`warning: the tests took ${minutes.toFixed(1)} minutes, and ${LIMIT_MINUTES} are the limit: make the slowest files quicker`)
+const { limitMinutes } = TIERS[tier]
+const hasSlowScenarios = tier === 'scenarios' && process.env['DWCP_QUICK'] !== '1'
+if (isWhole && !isLongForm && !hasSlowScenarios && minutes > limitMinutes)
+  console.log(`warning: the tier ${tier} took ${minutes.toFixed(1)} minutes, and ${limitMinutes} are the limit: see its slowest files`)
 console.log(`DWCP_SEED=${seed} draws the same faults and mutants again`)
 for (const name of skipped) console.log(`skipped: ${name}`)
 for (const reason of reasons) console.log(`failed: ${reason}`)

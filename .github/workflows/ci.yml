@@ -26,6 +26,9 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       # The nightly run and a release include the checks that are too slow for each commit.
       - run: .ci/run ${{ github.event_name != 'push' && github.event_name != 'pull_request' && '--all' || '' }}
+        env:
+          # The slow scenarios are chosen by all commits of a push. The parent of a pull request's merge is its base.
+          DWCP_SINCE: ${{ github.event_name == 'push' && github.event.before || '' }}
 
   # The set-up from a fresh clone, the demo, and the checks that .ci/run --all makes under Wine.
   systems:

@@ -52,6 +52,17 @@ test.each([
   expect(await program.object('cart-8').get()).toEqual([19, 3])
 })
 
+test('the constructor of each release gets the result of its effect, also after earlier effects of its object', async () => {
+  const program = await testProgram<Cart>(first, { effects: { rate: (release: number) => 10 * release } })
+  for (const release of [2, 3, 4]) {
+    await program.object('cart-0').get()
+    const loading = `static transient = ['rate']; rate = 0; constructor() { void effects().rate(${release}).then((rate) => { this.rate = rate }) }`
+    await program.upgrade(await version(loading, release))
+    await program.advance(60_000)
+    expect(await program.object('cart-0').get()).toEqual([10 * release, release])
+  }
+})
+
 test('a timer that the next release has ended for the objects that were awake does not run for a sleeper', async () => {
   const program = await testProgram<Cart>(first)
   for (const name of NAMES) await program.object(name).get()

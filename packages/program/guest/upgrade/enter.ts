@@ -1,4 +1,5 @@
 import type { UpgradeReport } from '@dwcp/interface'
+import { Feed } from '../../src/feed.js'
 import { runAs } from '../calls.js'
 import { logWarning } from '../console.js'
 import { areAlike, contentsOf } from '../contents.js'
@@ -71,8 +72,10 @@ export function enter(): void {
   if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
   expectVariables(header, changes)
   if (!home.isOwn) takeEnv(header.env, envChange)
-  if (envStatus.isUsed || home.isOwn) objectNamed(home.name)
+  // A shard takes the effects of a constructor at once, so their numbers must be final by then.
   takeEffects(header)
+  if (envStatus.isUsed || home.isOwn) objectNamed(home.name)
+  Feed.firstPosition = header.work?.firstPosition ?? 0
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
   const { formers, values, schedules, sessions, variables, timerFields, hasChanged } = readState(header, tokens)
   takeSchedules(schedules, header)

@@ -47,7 +47,6 @@ export function describeWork(): Work {
 export function takeEffects({ incarnation, lastId, work }: Header): void {
   const carried = (work?.effects ?? []).map((effect) => ({ ...effect, body: fromBase64(effect.body) }))
   continueNumbering(incarnation, lastId, carried)
-  Feed.firstPosition = work?.firstPosition ?? 0
 }
 
 /**

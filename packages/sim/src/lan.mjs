@@ -49,6 +49,8 @@ export async function openLan(directory, shared = {}) {
       `ip link set lo up; ip link add lan up type bridge; ip link set lan address 52:55:0a:00:02:02; ip link add nodes up type bridge
       ip address add 10.0.2.2/24 dev lan; ip address add fd00:2::2/64 dev lan nodad; ip address add 10.9.0.254/24 dev nodes`,
     )
+    // The switch would follow its own router advertisements, and clients would then come from a second address.
+    shell('switch', 'echo 0 >/proc/sys/net/ipv6/conf/lan/accept_ra')
     const OWN = join(directory, 'own')
     mkdirSync(OWN)
     for (const host of HOSTS) {

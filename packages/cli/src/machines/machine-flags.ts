@@ -1,8 +1,8 @@
 // The flags with which `start` makes a machine from a disk image, or changes one. It shares the others with container images.
 import { basename } from 'node:path'
-import { messageOf, readFileLimited, withoutUndefined } from '@dwcp/base'
+import { codeOf, messageOf, readFileLimited, withoutUndefined } from '@dwcp/base'
 import type { MachineOptions } from '@dwcp/core'
-import type { WorkloadImage } from '@dwcp/interface'
+import { DwcpError, type WorkloadImage } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
 import type { ImageFlags } from './image-flags.js'
@@ -62,17 +62,25 @@ export async function readMachineFlags(flags: MachineFlags): Promise<FlaggedMach
   const cloudInit = hasSeed
     ? withoutUndefined({ userData: await readText(flags.cloudInit), networkConfig: await readText(flags.networkConfig) })
     : undefined
-  const open = async (file: string): Promise<WorkloadImage> => (await import('@dwcp/core/machines')).openDiskImage(file)
-  const diskImage = path === undefined ? undefined : await open(path)
+  const diskImage = path === undefined ? undefined : await openImage(path, `--disk-image ${path}`)
   const further = new Map<string, WorkloadImage>()
   for (const text of dataDisk ?? []) {
+    if (/[./]/.test(text) && !/[:=]/.test(text)) throw usageError(`--data-disk ${text} lacks the name of the disk, as in data=${text}`)
     const [, name = '', file] = /^([^:=]*)[^=]*=(.*)$/s.exec(text) ?? []
-    if (file !== undefined) further.set(name, await open(file))
+    if (file !== undefined) further.set(name, await openImage(file, `--data-disk ${text}`))
   }
   const diskImages = further.size > 0 ? Object.fromEntries(further) : undefined
   const bridge = flags.bridge === 'none' ? '' : flags.bridge
   const lists = { ports: listOf(flags.port), allow: listOf(flags.allow), disks }
   return { machine, ...withoutUndefined({ diskImage, diskImages, memory, cpus, cpu, disk, bridge, firmware, cloudInit, ...lists }) }
+}
+
+/** A refusal names its flag, since a machine may have several images. */
+async function openImage(file: string, flag: string): Promise<WorkloadImage> {
+  const { openDiskImage } = await import('@dwcp/core/machines')
+  return openDiskImage(file).catch((cause: unknown) =>
+    Promise.reject(new DwcpError(codeOf(cause), `${flag}: ${messageOf(cause)}`, { cause })),
+  )
 }
 
 async function readText(path: string | undefined): Promise<string | undefined> {

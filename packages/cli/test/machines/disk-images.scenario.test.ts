@@ -169,7 +169,11 @@ test.runIf(hasQemu && IS_WHOLE)('an image above 4 GiB arrives whole', LONG, asyn
 test.runIf(hasQemu)('exported disks boot under plain QEMU, and begin the machine of a spec', LONG, async () => {
   const { file, home, image, on, read } = await setUp('a', 'b')
   const disks = ['--disk', '4MiB', '--data-disk', `data=${file('data.raw', 'rows'.repeat(128))}`, '--data-disk', 'logs:2MiB']
-  await on('a', 'start', '--machine', 'db', '--disk-image', image, '--memory', '32MiB', ...disks)
+  const db = ['start', '--machine', 'db', '--disk-image', image, '--memory', '32MiB', ...disks]
+  const empty = file('empty.raw', '')
+  await expect(on('a', ...db, '--data-disk', `more=${empty}`)).rejects.toThrow(`--data-disk more=${empty}: the image cannot be used`)
+  await expect(on('a', ...db, '--data-disk', empty)).rejects.toThrow(`as in data=${empty}`)
+  await on('a', ...db)
   const out = join(home, 'out')
   expect(await on('a', 'export-disks', 'db', out)).toMatch(/disk-root.qcow2 +4.*disk-data.qcow2 +1.*disk-logs.qcow2 +2.*cloud-init.qcow2/s)
   await expect(on('a', 'export-disks', 'db', out)).rejects.toThrow('replaces no file')

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { type DiskBytes, receiveDisks, type SentDisks } from '@dwcp/base'
 import { machineDirectory } from '@dwcp/migration/qemu'
 import { expect, test } from 'vitest'
+import { openTrio, whole } from './kept-sites.ts'
 import { start, stop, twoSites } from './off-sites.ts'
 import { host, qemuImg, type Site } from './tiny-machines.ts'
 
@@ -95,6 +96,22 @@ test('a move does not wait for the caller of an export', OPTIONS, async () => {
   let moving: Promise<unknown> | undefined
   await expect(exportOn(a, {}, ({ data }) => data === '' || moved())).rejects.toThrow('it is being sent to another node')
   await moving
+})
+
+test('nor does that of a durable machine wait for a caller on another node who reads nothing', OPTIONS, async () => {
+  const { sites } = await openTrio()
+  const [a, b] = sites
+  await start(a, { durable: {} })
+  const keepers = ['a', ...(await whole(a))]
+  await a.onDisk('write -P 1 0 32M')
+  const resting = Promise.withResolvers<void>()
+  const moved = Promise.withResolvers<void>()
+  const exported = exportOn(b, {}, ({ data }) => data === '' || (resting.resolve(), moved.promise)).catch(String)
+  await resting.promise
+  // A move to a node without a copy compares the copies first.
+  await a.node.migrate('vm', sites.find(({ node }) => !keepers.includes(node.id))?.node.id ?? '', { exceedDowntime: true })
+  moved.resolve()
+  expect(await exported).toContain('it is being sent to another node')
 })
 
 test('each disk can begin from an image, also on another node, and no image replaces a disk', OPTIONS, async () => {

@@ -64,6 +64,29 @@ test('workloads spread over the nodes that may take them, and the rest say for e
   })
 })
 
+test('no node is tried for a machine whose tenant lacks its bridge, and one that runs stays', () => {
+  const nodes = ['a', 'b'].map((id) => node(id, { kinds: ['qemu'], bridges: ['br0'] }))
+  const REFUSED = 'the spec of the tenant acme has no br0 in "bridges"'
+  const planFor = (machine: object, bridges: string[], seen: ObservedWorkload[] = []): Plan => {
+    const specs: Spec<string>[] = [
+      { kind: 'tenant', name: 'acme', bridges },
+      { kind: 'workload', name: 'acme/db', ...machine },
+    ]
+    const observed = { nodes, workloads: new Map(seen.map((one) => ['acme/db', one])), mayChangeVoters: true }
+    return plan(
+      specs.map((spec) => ({ spec, revision: 1 })),
+      observed,
+      { memos: new Map(), busy: new Map(), since: new Map() },
+      0,
+    )
+  }
+  const inline = { diskImage: 'sha256:0', bridge: 'br0' }
+  expect(words(planFor(inline, ['br0']))).toEqual(['start acme/db a'])
+  expect(planFor(inline, []).nodesFor('acme/db')).toEqual({ a: REFUSED, b: REFUSED })
+  const running = planFor({ machine: 'db' }, [], [on('a', { report: { condition: 'running', bridge: 'br0', demand: NOTHING } })])
+  expect([words(running), running.nodesFor('acme/db')]).toEqual([[], { a: 'it has the workload', b: REFUSED }])
+})
+
 test('rented machines are filled last and one by one, and never get a vote', () => {
   const rented = ['r1', 'r2'].map((id) => node(id, { isVoter: false, labels: { 'dwcp.pool': 'burst' } }))
   expect(words(planAfter(0, [shop(4, 0.4)], [node('a'), ...rented], []))).toEqual([

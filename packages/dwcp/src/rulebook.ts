@@ -1,5 +1,6 @@
 import { checkFunction, checkObject, checkString, LinkedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { whyNotForTenant } from './fleet/node-filter.js'
 
 /** What a node and its gateways need to know of a tenant, who owns the workloads and keys whose names begin with `<name>/`. */
 export interface TenantRules {
@@ -217,9 +218,7 @@ export class Rulebook implements NodeRules {
 
   /** Why a machine may not be on a bridge, whichever node offers that. */
   whyNoBridge(workload: WorkloadId, bridge: string): string | undefined {
-    const tenant = this.tenantOf(workload)
-    if (tenant === undefined || tenant.bridges?.includes(bridge)) return undefined
-    return `the spec of the tenant ${tenant.name} has no ${bridge} in "bridges"`
+    return whyNotForTenant({ bridge, tenant: this.tenantOf(workload) })
   }
 
   tenantOf(workload: WorkloadId): TenantRules | undefined {

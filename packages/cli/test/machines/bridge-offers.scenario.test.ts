@@ -77,9 +77,16 @@ test('a spec puts its machine on a node with the bridge, and a tenant gets only 
   const REFUSED = 'the spec of the tenant acme has no br0 in "bridges"'
   await apply({ ...tenant, bridges: ['br1'] })
   await eventually(() => expect(on('a', 'start --machine vpn --id acme/vpn --on c')).rejects.toThrow(REFUSED))
+  const explained = (id: string): Promise<string> => on('a', `explain ${id}`).catch(String)
+  await apply({ kind: 'workload', name: 'acme/gate', machine: 'vpn' })
+  for (const node of ['a', 'c'])
+    await eventually(async () => expect(await explained('acme/gate')).toMatch(new RegExp(`^ +${node}: .*${REFUSED}`, 'm')))
   await apply({ ...tenant, bridges: ['br0'] })
   await eventually(() => on('a', 'start --machine vpn --id acme/vpn'))
+  await eventually(async () => expect(await find('acme/gate')).toMatchObject({ status: 'running' }))
   await apply(tenant)
+  await eventually(async () => expect(await explained('acme/gate')).toContain(`b: ${REFUSED}`))
+  expect(await explained('acme/gate')).not.toContain('could take')
   await eventually(() => expect(on('a', 'fleet --check')).rejects.toThrow(`could not start there again: ${REFUSED}`))
   await expect(on('a', 'migrate acme/vpn --to c')).rejects.toThrow(REFUSED)
   await on('a', 'stop acme/vpn --timeout 0s')
@@ -91,7 +98,7 @@ test('the doctor names all that a user without root lacks for a bridge, and its 
   const { lan } = await openLanNodes()
   const examine = (bridge: string, ...limits: string[]): { status: string; detail: string; remedy: string } => {
     const script = `const { inspectBridge } = await import('@dwcp/core/machines'); process.setgid(65534); process.setuid(65534)
-      console.log(JSON.stringify(await inspectBridge('${bridge}')))`
+      console.log(JSON.stringify((await inspectBridge('${bridge}')).filter((lack) => !lack.isTolerable)))`
     const [program = '', ...words] = lan.command('a', [
       'setpriv',
       '--clear-groups',

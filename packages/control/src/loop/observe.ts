@@ -119,6 +119,7 @@ function reportOf(parts: Parts, said: FleetWorkload): ObservedWorkload['report']
     demand,
     stoppedBy,
     ...(said.pending !== undefined && { pending: said.pending }),
+    ...(said.bridge !== undefined && { bridge: said.bridge.name }),
   }
   if (parts.contents.declared.get(id)?.spec.image === undefined) return report
   // Which version it has is open until its guest has booted it, and has ended its trial.

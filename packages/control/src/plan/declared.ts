@@ -40,7 +40,8 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
     const isDurable = spec.durable ?? spec.program !== undefined
     const kind = spec.driver ?? (isMachine(spec) ? 'qemu' : 'wasm')
     const program = programIn(spec)
-    const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels, bridge: spec.bridge }
+    const tenant = rules.tenant(rules.tenantOf(spec.name))
+    const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels, bridge: spec.bridge, tenant }
     for (const name of namesOf(spec))
       declared.set(name, {
         revision,

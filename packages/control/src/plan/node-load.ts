@@ -11,6 +11,8 @@ export const ONLY_ON_SPOT = 'it is a spot machine, and no other kind would keep 
 /** What a workload asks of a node. */
 export interface Claim {
   readonly workload: Declared
+  /** Those of its spec, with the bridge that it is on if it runs. */
+  readonly requirements: Declared['requirements']
   readonly load: NodeResources
   /** How full the node may be with it, from 0 to 1. */
   readonly fullRatio: number
@@ -117,14 +119,14 @@ export class NodeLoad implements PlacementNode {
   }
 
   /** Adds what only the control plane knows to the filter that all placements share. */
-  #whyUnable({ mayUseSpot, refused, workload }: Claim): string | undefined {
+  #whyUnable({ mayUseSpot, refused, requirements, workload }: Claim): string | undefined {
     const { id, kinds, state } = this.node
     if (state === 'alive') {
       if (kinds.length === 0) return 'its version takes no declared workloads'
-      if (isMachine(workload.spec) && !kinds.includes(workload.requirements.kind)) return 'it was started without --machines'
+      if (isMachine(workload.spec) && !kinds.includes(requirements.kind)) return 'it was started without --machines'
       if (this.spec?.drain) return 'its spec drains it'
     }
-    const why = whyIneligible(this.node, workload.requirements) ?? workload.rules.whyNotOn(workload.name, id)
+    const why = whyIneligible(this.node, requirements) ?? workload.rules.whyNotOn(workload.name, id)
     return why ?? (this.isSpot && !mayUseSpot() ? ONLY_ON_SPOT : Object.hasOwn(refused, id) ? refused[id] : undefined)
   }
 

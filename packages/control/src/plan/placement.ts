@@ -76,10 +76,12 @@ export class Placement {
   }
 
   claim(workload: Declared, fullRatio = 1): Claim {
-    const { isSimulation, memo, nowMs } = this.#round
+    const { isSimulation, live, memo, nowMs } = this.#round
     const { errors } = memo(workload)
+    const bridge = live(workload.name)?.report?.bridge
     return {
       workload,
+      requirements: bridge === undefined ? workload.requirements : { ...workload.requirements, bridge },
       load: this.loadOf(workload.name),
       fullRatio,
       refused: errors && !isSimulation && nowMs < errors.retryMs ? errors.byNode : {},

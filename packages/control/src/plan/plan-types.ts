@@ -55,6 +55,8 @@ export interface ObservedWorkload {
         readonly restarts?: number | undefined
         /** The change that waits for the next start of a machine. */
         readonly pending?: string | undefined
+        /** The bridge that a machine is on. Its spec may name another, or leave that to a definition. */
+        readonly bridge?: string | undefined
         /** Why it is held up. */
         readonly reason?: string | undefined
         readonly program?: string | undefined

@@ -26,6 +26,8 @@ export interface NodeRequirements {
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
   /** The bridge that its machine is on. */
   readonly bridge?: string | undefined
+  /** The spec of its tenant, which must name that bridge. */
+  readonly tenant?: { readonly name: string; readonly bridges?: readonly string[] | undefined } | undefined
   /** Whether it must stay off machines that a cloud may take back at any moment. */
   readonly avoidsSpot?: boolean | undefined
 }
@@ -39,7 +41,7 @@ export function whyIneligible(node: FilteredNode, needs: NodeRequirements): stri
   if (state !== 'alive') return `it is ${state}`
   if (disk !== undefined) return diskInWords(disk)
   if (needs.avoidsSpot && SPOT_LABEL in labels) return 'it is a spot machine'
-  return whyUnable(kinds, needs) ?? whyForbidden(node, needs) ?? (isDraining ? 'it is draining' : undefined)
+  return whyUnable(kinds, needs) ?? whyNotForTenant(needs) ?? whyForbidden(node, needs) ?? (isDraining ? 'it is draining' : undefined)
 }
 
 export const diskInWords = (fault: DiskFault): string => `its disk ${fault === 'full' ? 'is full' : 'has failed'}`
@@ -56,6 +58,12 @@ export function whyForbidden(node: FilteredNode, { bridge, domain, nodeLabels }:
 /** Says why a node cannot have a machine on that bridge, if it is known not to offer it. */
 export function whyNoBridge(node: Pick<FilteredNode, 'bridges'> | undefined, bridge: string | undefined): string | undefined {
   return bridge === undefined || (node?.bridges?.includes(bridge) ?? true) ? undefined : `it was started without --allow-bridge ${bridge}`
+}
+
+/** Says why a machine may not be on its bridge, whichever node offers that. */
+export function whyNotForTenant({ bridge, tenant }: NodeRequirements): string | undefined {
+  if (bridge === undefined || tenant === undefined || tenant.bridges?.includes(bridge)) return undefined
+  return `the spec of the tenant ${tenant.name} has no ${bridge} in "bridges"`
 }
 
 /** Says why a node that announces these kinds cannot run a workload. Undefined if it can. */

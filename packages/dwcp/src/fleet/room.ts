@@ -1,3 +1,4 @@
+import { withoutUndefined } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { kindOnWire } from '../kinds/kind-names.js'
@@ -162,7 +163,7 @@ export function noRoom(workload: WorkloadId, refused: Readonly<Record<NodeId, st
   const text = `${reasons.slice(0, 10).join('; ') || 'the fleet has no other node'}${reasons.length > 10 ? '; …' : ''}`
   return new DwcpError('ERR_CORE_NO_ROOM', `there is no place for ${workload} (${text})`, {
     retryable: true,
-    details: { workload, refused, ...(isDwcpError(cause) && { causeCode: cause.code }) },
+    details: { workload, refused, ...(isDwcpError(cause) && withoutUndefined({ causeCode: cause.code, reason: cause.details['reason'] })) },
   })
 }
 

@@ -64,6 +64,6 @@ export interface GuestNetwork extends Disposable {
   /** Called when `guests` or `nodes` of the site may have changed. */
   refresh(): void
   doors(): readonly PublishedPortStatus[]
-  /** The guests on this node that lack a part of their network, each with what is wrong and what to do. */
-  problems?(): readonly { readonly workload: WorkloadId; readonly message: string }[]
+  /** What the guests on this node, or their host, lack of their network, and what to do. */
+  problems?(): readonly { readonly workload?: WorkloadId; readonly message: string }[]
 }

@@ -22,8 +22,8 @@ test.runIf(canRunGuest && canOpenLan)('a machine on a bridge keeps its MAC addre
   const { folder } = await lab.define({ disks: [{ size: '64MiB' }], bridge: 'br0', kernelArgs: ['rdinit=/lan-init'] })
   addLanServers(folder)
   await using lan = await openLan(lab.directory)
-  // Without the addon, a node cannot write to the tap device itself.
-  await using hosts = new ThreeHosts(lab.directory, folder, (name) => (name === 'c' ? { env: { DWCP_NATIVE: 'off' } } : {}), lan)
+  // Without the addon, a node cannot write to the tap device, which only a durable machine needs.
+  await using hosts = new ThreeHosts(lab.directory, folder, (name) => (name === 'b' ? { env: { DWCP_NATIVE: 'off' } } : {}), lan)
   const watch = new LanWatch(lan, hosts)
   await hosts.open()
   const guest = lab.through(await lan.forward(GUEST, 80))
@@ -57,6 +57,7 @@ test.runIf(canRunGuest && canOpenLan)('a machine on a bridge keeps its MAC addre
   await hosts.start('a')
   expect(await held).toBe('4')
   await eventually(() => hosts.owner())
+  await expect(move('b', { exceedDowntime: true })).rejects.toThrow('needs the native addon')
   await move('c', { exceedDowntime: true })
   await isHeardOn('c')
   expect(await second.call('INCR', 'count')).toBe('5')

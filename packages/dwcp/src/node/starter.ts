@@ -128,11 +128,12 @@ export class Starter {
 
   /** Adds the memory and the bridge that the driver names to the needs. @throws why this node cannot run the workload */
   async #inspect(launch: Launch): Promise<Launch> {
-    const { fields, workload } = launch
+    const { durable, fields, workload } = launch
     // The sender may have had another definition.
     const { bridge: _asked, ...needs } = launch.needs
     const driver = this.#parts.kinds.require(needs.kind)
-    const { bridge, memoryBytes = 0, hasDisks = true } = (await driver.inspect?.({ ...fields, id: workload })) ?? {}
+    const spec = { ...fields, id: workload, ...withoutUndefined({ durable }) }
+    const { bridge, memoryBytes = 0, hasDisks = true } = (await driver.inspect?.(spec)) ?? {}
     return {
       ...launch,
       ...(driver.disks && { hasDisks }),

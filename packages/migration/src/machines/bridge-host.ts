@@ -1,6 +1,7 @@
 // What a host needs to put a guest on a bridge. QEMU's helper makes the tap device, so that the node needs no privilege of its own.
-import { accessSync, constants, existsSync, statSync } from 'node:fs'
+import { accessSync, closeSync, constants, existsSync, statSync } from 'node:fs'
 import { messageOf, readFileLimited } from '@dwcp/base'
+import { borrowDescriptor } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import { Bridge } from './definition.js'
 import { qemuProgram, runTool } from './host.js'
@@ -11,7 +12,7 @@ export interface BridgeLack {
   readonly problem: string
   /** What root does about it on Debian. */
   readonly remedy: string
-  /** Machines can use the bridge all the same. */
+  /** Machines can use the bridge all the same, or at least those that are not durable. */
   readonly isTolerable?: boolean
 }
 
@@ -19,6 +20,8 @@ export interface BridgeLack {
 const HELPERS = ['/usr/lib/qemu', '/usr/libexec', '/usr/lib', '/usr/local/libexec'].map((folder) => `${folder}/qemu-bridge-helper`)
 const RULES = '/etc/qemu/bridge.conf'
 const QUIT = '{"execute":"qmp_capabilities"}{"execute":"quit"}'
+/** How long the process of a trial lives. */
+const ORPHAN_SECONDS = 10
 const IFF_UP = 1
 const SET_USER_ID = 0o4000
 
@@ -27,7 +30,7 @@ export async function inspectBridge(name: string): Promise<readonly BridgeLack[]
   if (!v.is(Bridge, name))
     return [{ problem: `${JSON.stringify(name)} is not the name of a bridge`, remedy: '"ip link show type bridge" lists them' }]
   const failure = (await lackOfBridge(name)) ?? (await tryToJoin(name))
-  if (failure === undefined) return delaysOf(name)
+  if (failure === undefined) return [await delayOf(name), await lackForDurable()].filter((lack) => lack !== undefined)
   const lacks = await visibleLacks(name)
   return lacks.length > 0 ? lacks : [failure]
 }
@@ -35,6 +38,24 @@ export async function inspectBridge(name: string): Promise<readonly BridgeLack[]
 /** What files tell without a trial, which is quick. */
 export async function visibleLacks(name: string): Promise<readonly BridgeLack[]> {
   return [await lackOfBridge(name), await lackOfHelper(), await lackOfRule(name), lackOfTun()].filter((lack) => lack !== undefined)
+}
+
+/** What is wrong with the bridge itself, which may change at any time. */
+export const faultOfBridge = async (name: string): Promise<BridgeLack | undefined> => (await lackOfBridge(name)) ?? delayOf(name)
+
+/**
+ * The node writes the frames of a durable guest to QEMU's tap device. A QEMU that outlives its node is no child of the next one, which
+ * Yama minds, so this tries an orphan.
+ */
+export async function lackForDurable(): Promise<BridgeLack | undefined> {
+  const orphan = await runTool('/bin/sh', ['-c', `sleep ${ORPHAN_SECONDS} >/dev/null 2>&1 & echo $!`]).then(Number, () => undefined)
+  const descriptor = orphan === undefined ? undefined : borrowDescriptor(orphan, 1)
+  if (descriptor !== undefined) return void closeSync(descriptor)
+  return {
+    problem: 'a durable machine on a bridge needs the native addon and the right to trace its QEMU, and this process lacks one of them',
+    remedy: 'install the addon, set kernel.yama.ptrace_scope to 0 in /etc/sysctl.d, or give a container CAP_SYS_PTRACE',
+    isTolerable: true,
+  }
 }
 
 async function lackOfBridge(name: string): Promise<BridgeLack | undefined> {
@@ -50,12 +71,11 @@ async function lackOfBridge(name: string): Promise<BridgeLack | undefined> {
 }
 
 /** The spanning tree blocks a new port for twice the forward delay, and each move makes a new one. */
-async function delaysOf(name: string): Promise<readonly BridgeLack[]> {
-  if (Number(await textOf(`/sys/class/net/${name}/bridge/stp_state`)) === 0) return []
+async function delayOf(name: string): Promise<BridgeLack | undefined> {
+  if (Number(await textOf(`/sys/class/net/${name}/bridge/stp_state`)) === 0) return undefined
   const problem = `${name} runs the spanning tree protocol, which cuts a guest off for up to 30 s after each start, move and failover`
-  return [
-    { problem, remedy: `ip link set ${name} type bridge stp_state 0, and "bridge_stp off" in /etc/network/interfaces`, isTolerable: true },
-  ]
+  const remedy = `ip link set ${name} type bridge stp_state 0, and "bridge_stp off" in /etc/network/interfaces`
+  return { problem, remedy, isTolerable: true }
 }
 
 /** The names of a QEMU's tap devices. */

@@ -40,8 +40,8 @@ export class MachineSwitch {
     this.#readPorts = readPorts
   }
 
-  open(site: GuestNetworkSite): GuestNetwork {
-    this.#fleet = new FleetSwitch(site, this.#guests, this.#readPorts, this.#bridged)
+  open(site: GuestNetworkSite, problemsOfHost: () => readonly string[]): GuestNetwork {
+    this.#fleet = new FleetSwitch(site, this.#guests, this.#readPorts, this.#bridged, problemsOfHost)
     return this.#fleet
   }
 

@@ -103,14 +103,14 @@ export function createQemuDriver(options: QemuDriverOptions): HostingDriver {
       const { bridge, disks } = definition
       // Only a start that names hosts is refused for them. A spec without an id is being declared, and may run on another node.
       if ((spec['allow'] !== undefined || inline?.namesCalls) && spec.id !== '') site.network.requireCalls(spec.id, definition)
-      if (spec.id !== '') await site.bridges.require(spec.id, definition)
+      if (spec.id !== '') await site.bridges.require(spec.id, { bridge, durable: spec['durable'] })
       return { memoryBytes: inline?.isKnown === false ? 0 : reservedMemoryOf(definition), hasDisks: disks.length > 0, bridge }
     },
     describeHost: async () => ({ ...(await site.offer()), ...site.bridges.traits }),
     useHosts: (hostsOf) => void (site.hostsOf = hostsOf),
     run: (spec) => start(spec),
     target: () => new Arrival(site),
-    openNetwork: (fleet) => site.network.open(fleet),
+    openNetwork: (fleet) => site.network.open(fleet, () => site.bridges.problems()),
     forgetBaselines: (ids) => site.baselines.forget(ids),
     recover: () => recover(site),
   }

@@ -62,6 +62,11 @@ export class BridgeCable {
     this.attached.catch(() => undefined)
   }
 
+  /** Whether no frame can go out, as when a node has restarted without its addon under a guest. */
+  get isMute(): boolean {
+    return this.#filters !== undefined && this.#filters.toLan === undefined
+  }
+
   /** Lets frames pass, beginning with those that have waited. Call it before the guest runs. */
   async open(): Promise<void> {
     await this.attached
@@ -164,7 +169,7 @@ export class BridgeCable {
   }
 
   #send(frame: TapFrame): void {
-    if (isAnnouncement(frame)) this.#filters?.toLan(Buffer.concat([Buffer.alloc(this.#headerBytes), frame.bytes]))
-    else if (frame.headerBytes === this.#headerBytes) this.#filters?.toLan(frame.bytes)
+    if (isAnnouncement(frame)) this.#filters?.toLan?.(Buffer.concat([Buffer.alloc(this.#headerBytes), frame.bytes]))
+    else if (frame.headerBytes === this.#headerBytes) this.#filters?.toLan?.(frame.bytes)
   }
 }

@@ -21,7 +21,8 @@ export interface TapFrame {
 
 /** Both ways of frames that a node can take. */
 export interface BridgeFilters {
-  toLan(bytes: Buffer): void
+  /** Absent if this process cannot write to QEMU's tap device. */
+  readonly toLan: ((bytes: Buffer) => void) | undefined
   /** Takes frames with their lengths before them. */
   toGuest(frames: readonly Buffer[]): void
   /** Decides whether the LAN's frames go to the node or straight to the guest. It holds from QEMU's next command on. */
@@ -34,10 +35,9 @@ interface Listeners {
   readonly fromLan: (frames: readonly TapFrame[]) => void
 }
 
-/** QEMU calls the way from the guest to its tap device `rx`. Frames pass the filters of that way from the last to the first. */
+/** QEMU calls the way from the guest to its tap device `rx`. */
 const FILTERS = {
   fromguest: { end: 'outdev', queue: 'rx', vnet_hdr_support: true },
-  tolan: { end: 'indev', queue: 'rx', position: 'head' },
   fromlan: { end: 'outdev', queue: 'tx', vnet_hdr_support: true },
   toguest: { end: 'indev', queue: 'tx' },
 } as const
@@ -65,41 +65,29 @@ export async function attachFilters(
   signals: Readonly<Record<'all' | 'sending', AbortSignal>>,
 ): Promise<BridgeFilters> {
   const { qmp } = qemu
-  const attach = async (name: keyof typeof FILTERS, signal: AbortSignal, hear?: Listeners['fromLan']): Promise<Socket> => {
+  const attach = async (name: keyof typeof FILTERS, hear?: Listeners['fromLan']): Promise<Socket> => {
     const { end, ...filter } = FILTERS[name]
     const id = `dwcp-${name}`
     // A new QEMU has neither.
     await Promise.allSettled([qmp.call('object-del', { id }), qmp.call('chardev-remove', { id })])
     const addr = { type: 'unix', data: { path: qemu.pathOf(`${name}.sock`) } }
     const add = (): Promise<unknown> => qmp.call('chardev-add', { id, backend: { type: 'socket', data: { addr, server: false } } })
-    const socket = await qemu.accept(`${name}.sock`, signal, add, hear !== undefined)
+    const socket = await qemu.accept(`${name}.sock`, signals.all, add, hear !== undefined)
     // QEMU stands still while it cannot write a frame, so the socket is read from now on, and never paused.
     if (hear) readFrames(socket, hear)
     socket.resume()
     await qmp.call('object-add', { 'qom-type': 'filter-redirector', id, netdev: NETDEV, [end]: id, ...filter })
     return socket
   }
-  const [toGuest, toLan] = await Promise.all([
-    attach('toguest', signals.all),
-    attach('tolan', signals.sending),
-    attach('fromlan', signals.all, listeners.fromLan),
-    attach('fromguest', signals.all, listeners.fromGuest),
-  ])
+  const [toGuest] = await Promise.all([attach('toguest'), attach('fromlan', listeners.fromLan), attach('fromguest', listeners.fromGuest)])
   signals.sending.throwIfAborted()
   // A frame that QEMU had to write would wait while that is frozen, and might then go out after a failover.
   const tap = borrowTap(qemu.pid)
-  if (tap !== undefined) signals.sending.addEventListener('abort', () => close(tap, () => undefined))
   return {
-    toLan(bytes) {
-      if (signals.sending.aborted) return
-      if (tap === undefined) return writeBounded(toLan, withLength(bytes))
-      try {
-        writeSync(tap, bytes)
-      } catch {
-        // The kernel refuses a malformed frame, and all while the device is down. They are lost, as they would be under QEMU.
-      }
+    toLan: tap === undefined ? undefined : writerTo(tap, signals.sending),
+    toGuest(frames) {
+      if (toGuest.writableLength < MAX_UNREAD_BYTES) toGuest.write(Buffer.concat(frames))
     },
-    toGuest: (frames) => writeBounded(toGuest, Buffer.concat(frames)),
     divert(isDiverted) {
       // This fails only when QEMU has ended.
       qmp.call('qom-set', { path: '/objects/dwcp-fromlan', property: 'status', value: isDiverted ? 'on' : 'off' }).catch(() => undefined)
@@ -132,8 +120,15 @@ export function readFrames(socket: Pick<Socket, 'on'>, hear: Listeners['fromLan'
   })
 }
 
-function writeBounded(socket: Socket, bytes: Buffer): void {
-  if (socket.writableLength < MAX_UNREAD_BYTES) socket.write(bytes)
+function writerTo(tap: number, ending: AbortSignal): (bytes: Buffer) => void {
+  ending.addEventListener('abort', () => close(tap, () => undefined))
+  return (bytes) => {
+    try {
+      if (!ending.aborted) writeSync(tap, bytes)
+    } catch {
+      // The kernel refuses a malformed frame, and all while the device is down. They are lost, as they would be under QEMU.
+    }
+  }
 }
 
 /** A durable machine has no other tap device. Undefined where the system does not let this process have it. */

@@ -36,6 +36,7 @@ export class FleetSwitch implements GuestNetwork {
   readonly #guests: ReadonlyMap<WorkloadId, LocalGuest>
   readonly #bridged: ReadonlyMap<WorkloadId, { readonly cable: BridgeCable }>
   readonly #portsOf: (definition: string) => Promise<readonly string[]>
+  readonly #problemsOfHost: () => readonly string[]
   readonly #exchange: FrameExchange
   readonly #entries = new Map<WorkloadId, Entry>()
   readonly #hints = new Map<WorkloadId, Place & { readonly atMs: number }>()
@@ -51,7 +52,9 @@ export class FleetSwitch implements GuestNetwork {
     guests: ReadonlyMap<WorkloadId, LocalGuest>,
     portsOf: (definition: string) => Promise<readonly string[]>,
     bridged: ReadonlyMap<WorkloadId, { readonly cable: BridgeCable }> = new Map(),
+    problemsOfHost: () => readonly string[] = () => [],
   ) {
+    this.#problemsOfHost = problemsOfHost
     this.#bridged = bridged
     this.#site = site
     this.#self = site.transport.self
@@ -92,8 +95,14 @@ export class FleetSwitch implements GuestNetwork {
     return [...this.#entries.values()].map(({ door }) => door.status).filter(({ connections, ports }) => connections + ports.length > 0)
   }
 
-  problems(): readonly { readonly workload: WorkloadId; readonly message: string }[] {
-    return [...this.#guests.values()].flatMap(({ id, problem, since }) => (problem && since ? [{ workload: id, message: problem }] : []))
+  problems(): readonly { readonly workload?: WorkloadId; readonly message: string }[] {
+    const mute =
+      'can send nothing, since its node cannot write to its tap device: move it, or do what "dwcp doctor" says and restart the node'
+    return [
+      ...[...this.#guests.values()].flatMap(({ id, problem, since }) => (problem && since ? [{ workload: id, message: problem }] : [])),
+      ...[...this.#bridged].flatMap(([id, { cable }]) => (cable.isMute ? [{ workload: id, message: `${id} ${mute}` }] : [])),
+      ...this.#problemsOfHost().map((message) => ({ message })),
+    ]
   }
 
   /** Says whether a guest accepts connections on a port, published or not. */

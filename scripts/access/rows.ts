@@ -69,7 +69,7 @@ export const PEER_CALLS = rowsOf({
 export const MESSAGES = rowsOf({
   open: `amst.idle fleet homes address dial-back clock trust-state trust-news acp.swim ass.sync fleet-calls migration ownership kept-copy
     libvirt workload workload/results dwcp.keepers.1 dwcp.kept-disks.1`,
-  closed: 'acp acp.main.epoch acp.main.members recovery member-addresses machines.frames dwcp.called.1 workload/calls',
+  closed: 'acp acp.main.epoch acp.main.members recovery machines.frames dwcp.called.1 workload/calls',
 })
 
 /** The channels of objects, by what becomes of one from an untrusted peer. A probe of the link's rate is read and dropped. */

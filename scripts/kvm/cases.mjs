@@ -102,7 +102,7 @@ const CASES = {
     child = spawn(process.execPath, [DWCP, 'node', '--plaintext', ...words, '--join', `${b.address.host}:${b.address.port}`], {
       stdio: 'inherit',
     })
-    await eventually(() => assert.ok([b, c].every((node) => node.fleet.supports('a', 'machine-images'))))
+    await eventually(() => assert.ok([b, c].every((node) => node.fleet.supports('a', 'jobs'))))
     const start = [
       'start',
       '--dir',
@@ -159,7 +159,7 @@ async function open(id, members) {
   const seeds = [...nodes.values()].map(({ address }) => address)
   const options = { id, dataDirectory: join(home, id), machines: definitions, plaintext: true, join: seeds }
   const node = await startNode({ ...options, ...(members && { group: { members } }) })
-  await eventually(() => assert.ok([...nodes.keys()].every((other) => node.fleet.supports(other, 'machine-images'))))
+  await eventually(() => assert.ok([...nodes.keys()].every((other) => node.fleet.supports(other, 'jobs'))))
   nodes.set(id, node)
   return node
 }

@@ -42,18 +42,14 @@ export function NodeDetails(props: { readonly node: FleetMember; readonly view: 
         </a>
         {children}
       </div>
-      {node.gossips ? (
-        <dl>
-          <Names title="Runs" names={running} />
-          {resting.length > 0 && <Names title="Stopped" names={resting} />}
-          {replicas.length > 0 && <Names title="Has replicas of" names={replicas} />}
-          {relayed.length > 0 && <Names title="Relayed links to" names={relayed} />}
-          {unreachable.length > 0 && <Names title="Cannot reach" names={unreachable} />}
-          {node.capacity && <Reservations nodes={[node]} />}
-        </dl>
-      ) : (
-        <p class="muted">This node runs an older version, which does not report its capacity or its workloads.</p>
-      )}
+      <dl>
+        <Names title="Runs" names={running} />
+        {resting.length > 0 && <Names title="Stopped" names={resting} />}
+        {replicas.length > 0 && <Names title="Has replicas of" names={replicas} />}
+        {relayed.length > 0 && <Names title="Relayed links to" names={relayed} />}
+        {unreachable.length > 0 && <Names title="Cannot reach" names={unreachable} />}
+        {node.capacity && <Reservations nodes={[node]} />}
+      </dl>
     </div>
   )
 }

@@ -132,7 +132,7 @@ describe.skipIf(RELEASED === '')('with nodes of the last release', () => {
     }
     await using old = await start('released', [])
     await using today = await start('today', [old])
-    await vi.waitUntil(() => today.fleet.supports('released', 'followed-calls') && old.fleet.supports('today', 'followed-calls'), PATIENCE)
+    await vi.waitUntil(() => [today, old].every(({ fleet }) => fleet.nodes().filter(({ capacity }) => capacity).length === 2), PATIENCE)
     const store = await manage(today).programs.create({ name: 'store', program: 'kv', on: 'today' })
     for (const to of ['released', 'today'])
       for (const _ of ['first', 'repeated']) expect(await store.migrate(to, { key: to, exceedDowntime: true })).toMatchObject({ to })

@@ -132,7 +132,7 @@ test('the former state outlives a restart, follows a move, is verified, and goes
   a = await start('a')
   const b = await start('b', { join: [a.address] })
   expect(await a.program<Shop>('shop').greeting()).toBe('new')
-  await expect.poll(() => a.fleet.supports('b', 'revert'), WAIT).toBe(true)
+  await expect.poll(() => a.fleet.supports('b', 'jobs'), WAIT).toBe(true)
   await a.migrate('shop', 'b')
   await expect.poll(() => kept('a'), WAIT).toEqual([])
   // The command finds the owner by what a has heard of the fleet, which follows a moment after the move.
@@ -181,7 +181,7 @@ test('a declared upgrade is carried out once in each shard, however often and wh
   const objects = ['', 'ann', 'bob', 'eve']
   const greetings = () => Promise.all(objects.map((object) => a.program<Shop>('shop', object).greeting()))
   await greetings()
-  await expect.poll(() => b.fleet.supports('a', 'declared-upgrades') && b.fleet.workloads().length, WAIT).toBe(2)
+  await expect.poll(() => b.fleet.supports('a', 'jobs') && b.fleet.workloads().length, WAIT).toBe(2)
   await Promise.all([a, a, b].map(({ fleet }) => fleet.upgrade('shop', modules.third, { isDeclared: true })))
   expect(await greetings()).toEqual([1, 1, 1, 1])
   expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })

@@ -122,7 +122,6 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
     staysLinked: true,
     open,
     clusters: new Map(Object.entries(options.clusters ?? {}).map(([name, access]) => [name, linksTo(checkCluster(name, access, id))])),
-    claimedName: tls ? undefined : id,
     clock,
     resendMs,
     maxOpenRequests,

@@ -178,7 +178,7 @@ test('a token keeps its rights, and outside a group no node drains another', asy
   await fails(connect({ urls: api.url }).events()[Symbol.asyncIterator]().next(), 'ERR_GATEWAY_TOKEN')
   await using x = await startNode({ id: 'x', dataDirectory: join(home, 'x'), plaintext: true })
   await using y = await startNode({ id: 'y', dataDirectory: join(home, 'y'), plaintext: true, join: [x.address] })
-  await expect.poll(() => x.fleet.supports('y', 'followed-calls'), WAIT).toBe(true)
+  await expect.poll(() => x.fleet.supports('y', 'jobs'), WAIT).toBe(true)
   await fails(manage(x).nodes.get('y').drain(), 'ERR_CORE_DENIED', 'y itself')
   await manage(y).nodes.get('y').drain()
   await fails(manage({ dir: join(home, 'x') }).call('undrain'), 'ERR_CLIENT_UNREACHABLE')

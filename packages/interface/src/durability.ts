@@ -78,8 +78,6 @@ export interface CopyCheck {
   readonly round: object
   /** Await this after each piece that was read. It keeps to the node's rate, and rejects when `signal` has aborted. */
   readonly pace: (bytes: number) => Promise<void>
-  /** Whether the version of another node checks copies. */
-  readonly canAsk: (node: string) => boolean
   readonly signal: AbortSignal
 }
 

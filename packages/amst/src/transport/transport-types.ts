@@ -45,6 +45,11 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, Sessi
   readonly waitingMessages?: number
   /** Lets the transport use relays, and be reached through those with which it has a session. @defaultValue only direct sessions */
   readonly relay?: RelayOptions
+  /**
+   * Closes a channel with a peer while it gives an error. Messages are then dropped in both directions, for which `send` gives false, and
+   * objects fail with that error. @defaultValue all channels are open
+   */
+  readonly refusalOf?: (peer: NodeId, channel: string) => Error | undefined
   /** Called each time that all addresses and homes of a peer have been tried in vain. The error names the reason for each. */
   readonly dialFailed?: (peer: NodeId, error: AmstError) => void
 }

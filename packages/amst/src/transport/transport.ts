@@ -208,6 +208,7 @@ class SessionTransport implements AmstTransport {
         `a datagram of ${sizes} is past ${this.maxDatagramBytes} on one of ${DATAGRAM_CHANNEL_MAX}: send it as a message`,
       )
     }
+    if (this.#options.refusalOf?.(to, channel)) return false
     return !this.#closing && this.#link(to).send({ channel, payload, expiresAtMs, datagram })
   }
 
@@ -229,6 +230,7 @@ class SessionTransport implements AmstTransport {
     checkOptions(options)
     options.signal?.throwIfAborted()
     if (this.#closing) throw amstError('ERR_AMST_CLOSED', 'the transport is closed')
+    this.#requireOpen(to, channel)
     const session = await this.#link(to).open(this.#options.dialTimeoutMs ?? 10_000, options.signal)
     try {
       return await session.send(object, { ...options, name: channel })
@@ -417,6 +419,7 @@ class SessionTransport implements AmstTransport {
 
   #deliver(from: Principal): (channel: string, payload: Uint8Array) => void {
     return (channel, payload) => {
+      if (this.#options.refusalOf?.(from.nodeId, channel)) return
       try {
         this.#onMessage.get(channel)?.(from, payload, this.#common.clock.nowMs())
       } catch (error) {
@@ -430,9 +433,15 @@ class SessionTransport implements AmstTransport {
   }
 
   async #takeObject(from: Principal, { name, lengthBytes, stream }: IncomingTransfer): Promise<void> {
+    this.#requireOpen(from.nodeId, name)
     const on = this.#onObject.get(name)
     if (!on) throw new Error(`nobody receives objects on channel "${name}" of "${this.self}"`)
     await on(from, lengthBytes === undefined ? { stream } : { lengthBytes, stream })
+  }
+
+  #requireOpen(peer: NodeId, channel: string): void {
+    const refusal = this.#options.refusalOf?.(peer, channel)
+    if (refusal !== undefined) throw refusal
   }
 
   async #followDirectory(): Promise<void> {

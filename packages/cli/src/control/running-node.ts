@@ -14,7 +14,7 @@ import { cliError, usageError } from '../errors.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 import { answerWith, type ControlCaller, hasFields } from './call.js'
 import type { FleetView } from './fleet-view.js'
-import { completed, reachFleet } from './reach-fleet.js'
+import { reachFleet } from './reach-fleet.js'
 
 /** Nodes of former versions say nothing of their health. */
 export interface NodeStatus extends Partial<Health> {
@@ -33,7 +33,7 @@ export interface NodeStatus extends Partial<Health> {
 }
 
 export async function statusOf({ caller }: Pick<ReachedNode, 'caller'>): Promise<NodeStatus> {
-  return completed(answerWith<NodeStatus>(await caller.call('status'), 'workloads', 'links', 'address', 'pid'))
+  return answerWith<NodeStatus>(await caller.call('status'), 'workloads', 'links', 'address', 'pid')
 }
 
 /**

@@ -2,7 +2,6 @@ import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller, isUnknownOperation } from '../control/call.js'
 import type { FleetView } from '../control/fleet-view.js'
-import { withStatuses } from '../control/older-statuses.js'
 import { cliError } from '../errors.js'
 import { reachNode } from '../state-directory.js'
 import type { DashboardState } from './dashboard-state.js'
@@ -14,7 +13,7 @@ const POLL_MAX_MS = 10_000
 const RECONNECT_MS = 500
 const ANSWER_TIMEOUT_MS = 10_000
 
-const asFleet = (answer: unknown): FleetView => withStatuses(answerWith<FleetView>(answer, 'self', 'nodes', 'workloads', 'links'))
+const asFleet = (answer: unknown): FleetView => answerWith<FleetView>(answer, 'self', 'nodes', 'workloads', 'links')
 
 /** A tenant may not ask for the fleet, so its view has only its own workloads. */
 export async function askForTenant(caller: ControlCaller): Promise<FleetView> {

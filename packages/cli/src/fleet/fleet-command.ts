@@ -39,8 +39,7 @@ export function addFleetCommand(program: Command): void {
       const { caller, view } = node
       try {
         if (watch) {
-          const { withStatuses } = await import('../control/older-statuses.js')
-          await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(withStatuses(event)) })
+          await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(event) })
         } else print(view)
         if (check) checkProblems(view.self, view.problems)
       } catch (error) {

@@ -135,8 +135,8 @@ function nodeRow(member: FleetMember, view: FleetView): readonly string[] {
   ]
 }
 
-function stateText({ state, disk, isDraining, isHidden, gossips, domain = 'trusted' }: FleetMember): string {
-  return `${state}${isHidden ? ', hidden' : ''}${isDraining ? ', draining' : ''}${disk ? `, disk ${disk}` : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`
+function stateText({ state, disk, isDraining, isHidden, domain = 'trusted' }: FleetMember): string {
+  return `${state}${isHidden ? ', hidden' : ''}${isDraining ? ', draining' : ''}${disk ? `, disk ${disk}` : ''}${domain === 'trusted' ? '' : `, ${domain}`}`
 }
 
 /** The link of the node that was asked to a member. */

@@ -84,7 +84,7 @@ describe.skipIf(!canBoot)('an image', () => {
       })
     a = await open('a')
     b = await open('b', a.address)
-    await vi.waitUntil(() => a.fleet.supports('b', 'machine-images'), WAIT)
+    await vi.waitUntil(() => a.fleet.supports('b', 'jobs'), WAIT)
   }, LONG.timeout)
   afterAll(async () => {
     for (const node of [a, b]) for (const { id } of node.workloads()) await node.end(id).catch(() => undefined)

@@ -397,7 +397,7 @@ class Taking {
       })
       taken = { ...written, ...report }
     })
-    if (taken === undefined) return void this.leftOut.push(`the machine ${workload} and its disks, since ${home} has an older version`)
+    if (taken === undefined) return void this.leftOut.push(`the machine ${workload} and its disks, since ${home} has sent no archive of it`)
     const { leftOut, since, ...part } = taken
     if (since !== undefined && since !== base?.state) throw new Error(`${home} has sent the changes since another backup`)
     const changes = since !== undefined && base !== undefined && { baseDigest: base.digest, bytes: base.bytes + part.bytes }

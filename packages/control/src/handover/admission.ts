@@ -37,25 +37,9 @@ const IDENTITY_LENGTH_MAX = 64
 
 export const handOverRefusal = (message: string): Error => controlError('ERR_CONTROL_HAND_OVER', message)
 
-/** A member of a former version would run a workload that is held, or start one anew that has left. */
-export async function requireAbleGroup({ contents, node, store }: Parts, signal: AbortSignal | undefined): Promise<void> {
+export async function requireOwnStore({ store }: Parts, signal: AbortSignal | undefined): Promise<void> {
   const { settings } = await store.use(signal, (kv, options) => kv.status(options))
   if (settings === undefined) throw handOverRefusal("a hand-over needs the control plane in the group's own store, and it is in etcd")
-  const { incoming, learners, outgoing } = node.group.status().members
-  for (const member of [...incoming, ...outgoing, ...learners]) {
-    const obeys = node.handOvers.obeysHolds(member)
-    if (obeys === false) throw handOverRefusal(`the member ${member} has an older version: upgrade it`)
-    if (obeys === undefined && contents.handOvers.size === 0)
-      throw handOverRefusal(`the first hand-over of a cluster needs all members up, and ${member} is not`)
-  }
-}
-
-/** A member of a former version would start the shards that have not arrived yet, without their objects. */
-export function requireShardSupport({ node }: Parts, { spec }: Manifest): void {
-  if ((spec.shards ?? 1) === 1) return
-  const { incoming, learners, outgoing } = node.group.status().members
-  const unable = [...incoming, ...outgoing, ...learners].find((member) => !node.fleet.supports(member, 'awaited-shards'))
-  if (unable !== undefined) throw handOverRefusal(`${spec.name} has shards, and the member ${unable} has an older version, or is not up`)
 }
 
 /** The manifest of a workload that runs here, and the program that it names. One without a spec gets a plain one. */

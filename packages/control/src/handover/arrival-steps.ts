@@ -1,6 +1,5 @@
 import type { TransactionStep } from '@dwcp/core/consensus'
 import type { Parts } from '../loop/parts.js'
-import { hasOlderMembers } from '../loop/released-settings.js'
 import { digestOfSettings } from '../specs/settings.js'
 import { namesOf, type WorkloadSpec } from '../specs/spec.js'
 import { specKey } from '../store/contents.js'
@@ -21,7 +20,7 @@ export function arrivalSteps(
   const settings = digestOfSettings(env)
   // It keeps the settings that it comes with, until the loop releases others to it.
   const memo = { revision: 0, ...contents.memo(name), settings, next: undefined }
-  const steps = hasShardsHere || hasOlderMembers(parts) ? [] : [putLive(`memos/${name}`, memo)]
+  const steps = hasShardsHere ? [] : [putLive(`memos/${name}`, memo)]
   const stamp = { time: new Date(store.clock.nowMs()).toISOString(), who: `cluster:${cluster}` }
   const winner = spec ?? contents.declared.get(name)?.spec
   if (winner === undefined) return { steps }

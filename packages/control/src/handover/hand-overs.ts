@@ -18,16 +18,7 @@ import {
 } from '../store/hand-over-record.js'
 import { deleteLive, NEW_VERSION } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
-import {
-  checkManifest,
-  demandOf,
-  handOverRefusal,
-  type Incoming,
-  manifestOf,
-  requireAbleGroup,
-  requireShardSupport,
-  whyNotAdmitted,
-} from './admission.js'
+import { checkManifest, demandOf, handOverRefusal, type Incoming, manifestOf, requireOwnStore, whyNotAdmitted } from './admission.js'
 import { arrivalSteps } from './arrival-steps.js'
 
 /** A workload that this node has agreed to take. Dispose of it when its source is no longer heard. */
@@ -74,10 +65,8 @@ export class HandOvers {
     await this.#parts.store.sync(signal)
     const loss = causeOfLoss(this.#parts, workload)
     if (loss !== undefined) throw handOverRefusal(`${workload} is lost: ${loss}, and ${waysOut(this.#parts, workload)}`)
-    await requireAbleGroup(this.#parts, signal)
-    const manifest = await manifestOf(this.#parts, workload, signal)
-    requireShardSupport(this.#parts, manifest)
-    return manifest
+    await requireOwnStore(this.#parts, signal)
+    return manifestOf(this.#parts, workload, signal)
   }
 
   /** The cluster that has a workload which this one has handed over, or a shard which it still waits for. */
@@ -93,8 +82,7 @@ export class HandOvers {
     const { domain = 'trusted', nodeLabels = {}, replicas, whenFewer } = manifest.spec
     if (digestOf(program) !== manifest.spec.program) throw handOverRefusal('the program is not the one that its spec names')
     await store.sync(undefined)
-    await requireAbleGroup(this.#parts, undefined)
-    requireShardSupport(this.#parts, manifest)
+    await requireOwnStore(this.#parts, undefined)
     for (const shard of namesOf(manifest.spec)) await this.tidy(shard)
     // The copy of an attempt that has just failed may still be loading or ending, and can be deleted only afterwards.
     for (let look = 0; look < SPARE.looks && this.#parts.contents.handOvers.get(name)?.open?.step === 'spare'; look++) {

@@ -17,7 +17,6 @@ import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { lossInWords, lostWorkloads } from './lost-state.js'
 import type { Parts } from './parts.js'
-import { hasOlderMembers } from './released-settings.js'
 
 /** What a member knows at one moment, for packages that carry out a kind of spec themselves. */
 export interface LoopState {
@@ -45,8 +44,7 @@ export function observe(parts: Parts): Observed {
   const problems = node.fleet.reportedProblems?.().filter(({ kind }) => kind === 'workload')
   const down = new Map(problems?.map((one) => [`${one.node} ${one.workload}`, one.message]))
   const usage = new Map(ids.map((id) => [id, contents.usage(id)]))
-  const watching = new Set(ids.filter((id) => id === node.id || node.fleet.supports(id, 'health')))
-  const isMixed = hasOlderMembers(parts)
+  const watching = new Set(ids.filter((id) => fleet.has(id)))
   const tooOldFor = { 'crypto-import': ids.filter((id) => id !== node.id && !node.fleet.supports(id, 'crypto-import')) }
   const workloads = new Map<string, ObservedWorkload>()
   for (const { ended, epoch, keepers, owner, workload } of node.ownership.allKnown()) {
@@ -55,7 +53,7 @@ export function observe(parts: Parts): Observed {
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     const declared = watching.has(owner) ? contents.declared.get(workload) : undefined
     const program = declared?.program && report?.program
-    const memo = declared?.spec.health && !isMixed ? contents.memo(leadOf(declared)) : undefined
+    const memo = declared?.spec.health ? contents.memo(leadOf(declared)) : undefined
     const settings = settingsIn(memo, (one) => one === (program ?? declared?.spec.program))
     const health = declared && healthOf(parts.store, declared, checkSubject(declared, epoch, program, settings))
     const problem = report === undefined ? down.get(`${owner} ${workload}`) : undefined
@@ -79,7 +77,6 @@ export function observe(parts: Parts): Observed {
     snapshots: node.fleet.snapshotHolders?.(),
     lost: new Map([...lostWorkloads(parts)].map(([name, cause]) => [name, lossInWords(parts, name, cause)])),
     placement: { isV3: usesV3(node.flags().flags, 'placement', node.id), links: node.fleet.links() },
-    hasOlderMembers: isMixed,
     mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
   }
 }
@@ -155,7 +152,6 @@ export function planNow(parts: Parts, history: Omit<History, 'memos'>, specs?: r
   const wanted = specs ? { specs, declared: declaredBy(specs) } : { specs: contents.specs(), declared: contents.declared }
   const observed = observe(parts)
   const memos = withManualHalts(parts, observed)
-  if (observed.hasOlderMembers) for (const [name, memo] of memos) memos.set(name, { ...memo, settings: undefined, next: undefined })
   return planDeclared(wanted, observed, { ...history, memos }, parts.store.clock.nowMs())
 }
 

@@ -116,7 +116,7 @@ async function requireHarmless({ contents }: Parts, { memo, module, workload: { 
 
 /** The report of a dry run. Undefined if migrations say what becomes of the fields. */
 async function tryFormer(call: Call, former: Uint8Array): Promise<UpgradeReport | undefined> {
-  // This finds a state that one shard refuses, before another has gone back. An older owner makes no dry run.
+  // This finds a state that one shard refuses, before another has gone back. An owner of 3.4.0 may be too old for it.
   const tried = await call('upgrade', { module: Buffer.from(former).toString('base64'), dryRun: true }).catch((error: unknown) =>
     isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
   )

@@ -11,26 +11,9 @@ import type { Parts } from './parts.js'
 type SettingsParts = Pick<Parts, 'contents' | 'node' | 'store'>
 type Settings = Readonly<Record<string, string>>
 
-/** A large group gives the same list of members until that changes. A look at all of them then counts for this long. */
-const LOOK_MS = 10_000
-const looks = new WeakMap<object, { readonly atMs: number; readonly hasOlder: boolean }>()
-
-/** An older leader would never release new settings, so all classes follow their specs while the group has such a member. */
-export function hasOlderMembers({ node, store }: SettingsParts): boolean {
-  const { members } = node.group.status()
-  const atMs = store.clock.monotonicMs()
-  const last = looks.get(members)
-  if (last !== undefined && atMs - last.atMs < LOOK_MS) return last.hasOlder
-  const older = node.fleet.nodes().filter(({ id, isSelf, kinds }) => !isSelf && kinds && !node.fleet.supports(id, 'released-settings'))
-  const hasOlder = older.some(({ id }) => members.incoming.includes(id) || members.learners.includes(id))
-  if (Object.isFrozen(members)) looks.set(members, { atMs, hasOlder })
-  return hasOlder
-}
-
 /** The digest of the settings that were released to a workload. Undefined if it just follows its spec. */
 export function releasedTo(parts: SettingsParts, workload: Declared, runs: (program: string) => boolean): string | undefined {
-  const settings = settingsIn(parts.contents.memo(leadOf(workload)), runs)
-  return settings === undefined || hasOlderMembers(parts) ? undefined : settings
+  return settingsIn(parts.contents.memo(leadOf(workload)), runs)
 }
 
 /** The settings with that digest. Undefined if no kept revision has them, as after a hand-over: the class then keeps what it has. */
@@ -44,15 +27,13 @@ export function settingsNamed({ store }: SettingsParts, { spec }: Declared, dige
 /** The steps that note the settings of the workloads that the loop has not started itself, so that their next change is a release. */
 export function noteSettings(parts: SettingsParts, isBusy: (workload: string) => boolean): readonly TransactionStep[] {
   const { contents, node } = parts
-  const isMixed = hasOlderMembers(parts)
   const steps: TransactionStep[] = []
   for (const workload of contents.declared.values()) {
     const { isDeleted, name, settings, spec } = workload
     if (spec.program === undefined || isDeleted || leadOf(workload) !== name || isBusy(name)) continue
     const memo = contents.memo(name)
     const runs = (node.ownership.known(name) ?? { ended: '' }).ended === undefined
-    const isDue = isMixed ? memo?.settings !== undefined : runs && memo?.settings === undefined
-    if (isDue) steps.push(putLive(`memos/${name}`, { revision: 0, ...memo, settings: isMixed ? undefined : settings, next: undefined }))
+    if (runs && memo?.settings === undefined) steps.push(putLive(`memos/${name}`, { revision: 0, ...memo, settings, next: undefined }))
   }
   return steps
 }

@@ -15,13 +15,8 @@ const HOLDER = 'seat'
 /** The lease ends a seat only if no member is left that knows of seats. */
 const TTL_MS = 60_000
 
-/** Whether the group's leader should take the seat. A released voter could not clear it after that leader's death. */
-export function expectsSeat({ node }: Parts): boolean {
-  const { members, protocol } = node.group.status()
-  const isOlder = (voter: string): boolean =>
-    voter !== node.id && !node.fleet.supports(voter, 'loop-seat') && node.fleet.nodes().some(({ id }) => id === voter)
-  return protocol === 'raft' && !members.incoming.some(isOlder)
-}
+/** Whether the group's leader should take the seat. */
+export const expectsSeat = ({ node }: Parts): boolean => node.group.status().protocol === 'raft'
 
 /** Whether somebody has the seat, and the group is not known to have another leader. */
 export function isSeatHeld({ node, store }: Parts): boolean {

@@ -321,9 +321,8 @@ function changesOf(
     const names = new Set(namesOf(spec))
     const before = former === undefined ? [] : namesOf(former).filter(runs)
     const taken = [...names].find((name) => others.has(name))
-    const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
-    const followed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedAndFollowed(former, spec) : []
-    for (const key of followed) requireFeature(parts, 'stopped-programs', `${spec.name}: a change of "${key}"`)
+    const running = former?.kind === 'workload' && before.some((name) => names.has(name)) ? former : undefined
+    const fixed = running && changedButFixed(running, spec)
     const disks = former?.kind === 'workload' ? changeOfDisks(former, spec) : {}
     const stored = storedAs(store, spec)
     // A tenant may name what it has uploaded itself, and keep or go back to what an administrator has given it.
@@ -356,7 +355,7 @@ function changesOf(
     const members = incoming.length + learners.length
     if (spec.whenFewer === 'wait' && needed > members)
       return { spec, change, note: `it answers nothing until the group has ${needed} members for its copies, and there are ${members}` }
-    if (followed.includes('replicas') && spec.replicas === undefined)
+    if (running?.replicas !== undefined && spec.replicas === undefined)
       return {
         spec,
         change,
@@ -382,16 +381,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.kind === 'tenant' && spec.bridges !== undefined) requireFeature(parts, 'bridges', `${spec.name}: "bridges"`)
     if (spec.kind !== 'workload') continue
     if (spec.bridge !== undefined) requireFeature(parts, 'bridges', `${spec.name}: "bridge"`)
-    if (spec.stopped !== undefined) requireFeature(parts, 'stopped-programs', `${spec.name}: "stopped"`)
-    if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
-    if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)
-    if (spec.image !== undefined) requireFeature(parts, 'declared-images', `${spec.name}: "image"`)
-    if (spec.diskImage !== undefined) requireFeature(parts, 'inline-machines', `${spec.name}: "diskImage"`)
     if (spec.diskImages !== undefined) requireFeature(parts, 'disk-images', `${spec.name}: "diskImages"`)
-    if (spec.allow !== undefined) requireFeature(parts, 'image-calls', `${spec.name}: "allow"`)
-    if (deletedVolumesOf(spec).length > 0) requireFeature(parts, 'image-calls', `${spec.name}: deleting a volume`)
-    if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
-    if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }
 }
 
@@ -401,12 +391,6 @@ function requireFeature({ node }: Parts, feature: Parameters<Parts['node']['flee
     state === 'alive' && kinds !== undefined && [...incoming, ...learners].includes(id) && !node.fleet.supports(id, feature)
   const older = node.fleet.nodes().find(isOlder)
   if (older !== undefined) throw refusal([`${what} needs a newer version on all members: upgrade ${older.id} first`])
-}
-
-/** The owner and the keepers follow these keys while the workload runs. Those of an older version would not. */
-function changedAndFollowed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): readonly string[] {
-  const hasOtherLabels = !isDeepStrictEqual(former.nodeLabels ?? {}, next.nodeLabels ?? {})
-  return [...(former.replicas === next.replicas ? [] : ['replicas']), ...(hasOtherLabels ? ['nodeLabels'] : [])]
 }
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {

@@ -5,7 +5,7 @@ export interface Release {
   /** The digests of the program to go back to, and of the new one. */
   readonly from: string
   readonly to: string
-  /** The digests of the settings that go with each. Absent if the workload just follows its spec, as among older members. */
+  /** The digests of the settings that go with each. Absent if the workload just follows its spec. */
   readonly fromSettings?: string | undefined
   readonly toSettings?: string | undefined
   /** When it was ordered. This also tells it from another upgrade to the same program. */

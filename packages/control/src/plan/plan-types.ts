@@ -115,8 +115,6 @@ export interface Observed {
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>
   /** Whether the flag `enableV3Placement` is on for the observer, which is the default, and the measured links with their forecasts. */
   readonly placement?: { readonly isV3?: boolean; readonly links?: readonly FleetLinkStatus[] }
-  /** Whether a member's version gives classes the settings of their specs at once. Settings are then no part of a release. */
-  readonly hasOlderMembers?: boolean
   /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
   readonly mayChangeVoters: boolean
 }

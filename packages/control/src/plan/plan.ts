@@ -244,7 +244,7 @@ class Planner {
     const blank =
       home === undefined && ended !== undefined && isMachine(workload.spec) ? '; it begins anew, since no node has its disks' : ''
     const why = `${cause}, and ${to.id} ${home === undefined ? placement.whyChosen(workload, to) : 'has last reported its disks'}${blank}`
-    const hasSettings = workload.spec.program !== undefined && leadOf(workload) === name && !this.#observed.hasOlderMembers
+    const hasSettings = workload.spec.program !== undefined && leadOf(workload) === name
     const settings = { settings: hasSettings ? workload.settings : undefined, next: undefined }
     const last = { ended, epoch }
     const { changes, ...image } = workload.spec.image === undefined ? { changes: {} } : planImageStart(workload, memo, last, this.#nowMs)

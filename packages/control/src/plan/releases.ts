@@ -177,13 +177,11 @@ export function isInDoubt(all: readonly Upgraded[]): boolean {
 export function describeCalls(all: readonly Upgraded[], isRollingOut: boolean): string | undefined {
   const compared = all.filter(({ isCompared }) => isCompared)
   if (compared.length === 0) return undefined
-  const older = new Set(compared.flatMap(({ shards }) => shards.flatMap(({ health, node }) => (health === undefined ? [node] : []))))
   const isEnough = compared.reduce((sum, { after }) => sum + after.calls, 0) >= ENOUGH_CALLS
   const meanwhile = isRollingOut ? 'so the rollout continues, and' : 'but'
   return [
     figuresOf(compared),
     ...(isEnough ? [] : [`these are too few calls to judge, ${meanwhile} later failures still roll it back`]),
-    ...(older.size > 0 ? [`the older version of ${[...older].slice(0, 5).join(', ')} counts no calls`] : []),
   ].join('; ')
 }
 

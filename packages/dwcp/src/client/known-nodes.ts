@@ -7,18 +7,18 @@ import { BatchStream } from '../workloads/batch-stream.js'
 import type { Results } from '../workloads/batch-types.js'
 import {
   encodeMessage,
+  type LocationReply,
   type NodeReply,
   parseReply,
   type StandbyReply,
   WORKLOAD_CHANNEL,
-  type WorkloadReply,
 } from '../workloads/request-messages.js'
 import { KnownHomes } from './known-homes.js'
 import type { NodeLink, OpenLink } from './node-link.js'
 import { StandingLink } from './standing-link.js'
 
 /** What a client learns from its nodes. */
-interface NodeListener<Reply = WorkloadReply> {
+interface NodeListener<Reply = LocationReply> {
   /** A link has been opened, or could not be opened. */
   onLink(node: KnownNode): void
   onReply(node: KnownNode, reply: Reply): void
@@ -154,7 +154,7 @@ export class KnownNodes {
       signal: this.#closing.signal,
     })
     const onLink = (node: KnownNode): void => {
-      if (staysLinked && node.link?.takesBatches) node.send(encodeMessage({ kind: 'contacts' }))
+      if (staysLinked && node.link !== undefined) node.send(encodeMessage({ kind: 'contacts' }))
       listener.onLink(node)
     }
     const onReply = (node: KnownNode, reply: NodeReply): void => {
@@ -214,16 +214,6 @@ export class KnownNodes {
     return node
   }
 
-  /** Opens a second link to a node, under another name. Its replies count as the node's. */
-  async linkAs(node: KnownNode, as: string): Promise<NodeLink> {
-    const link = await this.#open({ address: node.address, name: node.name, as, homes: this.#homes.of(node.name) }, this.#closing.signal)
-    link.listen((_channel, bytes) => {
-      const reply = parseReply(bytes)
-      if (reply !== undefined) this.#parts.listener.onReply(node, reply)
-    })
-    return link
-  }
-
   async close(): Promise<void> {
     this.#closing.abort()
     await Promise.all(this.#all.map((node) => node.close()))
@@ -253,7 +243,7 @@ export class KnownNodes {
     const link = await this.#homes.dial(node.name, signal, (homes, until) => {
       // Any node will do at an address from the user, but a relay has to be told a name.
       const name = node.isFromUser && homes.length === 0 ? undefined : node.name
-      return this.#open({ address: node.address, name, as: undefined, homes }, until)
+      return this.#open({ address: node.address, name, homes }, until)
     })
     const twin = this.#all.find((other) => other !== node && other.name === link.name)
     if (signal.aborted || (twin === undefined && !this.has(node))) return link.close()

@@ -1,6 +1,5 @@
 import { sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type NodeId, type Principal } from '@dwcp/interface'
-import { CLIENT_SERVICE } from '../links/link-monitor.js'
 import type { Network } from '../links/network.js'
 import { RESULTS_CHANNEL } from '../workloads/batch-messages.js'
 import { WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
@@ -15,7 +14,7 @@ const LOOK_MS = 5
 
 /**
  * The client behind `node.request`. It asks its own node first, which knows the fleet, and other nodes over the sessions that its node
- * has with them. A session of its own would replace that one on a node of a former version.
+ * has with them.
  */
 export class NodeClient implements AsyncDisposable {
   readonly requester: Requester
@@ -39,7 +38,8 @@ export class NodeClient implements AsyncDisposable {
       else this.#links.get(nodeId)?.listener?.(RESULTS_CHANNEL, bytes)
     })
     // What peers have sent while this node was starting was dropped. An empty message tells them to send it again.
-    for (const peer of network.peers.nodes()) if (this.#takesBatches(peer)) network.transport.send(peer, RESULTS_CHANNEL, new Uint8Array(0))
+    for (const peer of network.peers.nodes())
+      if (network.isConnected(peer)) network.transport.send(peer, RESULTS_CHANNEL, new Uint8Array(0))
     void this.#watchPeers()
   }
 
@@ -70,16 +70,11 @@ export class NodeClient implements AsyncDisposable {
     this.#links.set(name, link)
     return {
       name,
-      takesBatches: this.#takesBatches(name),
       closed: link.closed.promise,
       send: (channel, message) => transport.send(name, channel, message),
       listen: (on) => void (link.listener = on),
       close: async () => link.closed.resolve(),
     }
-  }
-
-  #takesBatches(peer: NodeId): boolean {
-    return this.#network.transport.sessionStats(peer)?.services?.includes(CLIENT_SERVICE) ?? false
   }
 
   #ownLink(): NodeLink {
@@ -99,7 +94,6 @@ export class NodeClient implements AsyncDisposable {
     })
     return {
       name,
-      takesBatches: true,
       closed: closed.promise,
       send: (channel, message) => later(() => take(channel, message)),
       listen: (on) => void (listener = on),

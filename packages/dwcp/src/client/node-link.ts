@@ -11,8 +11,6 @@ import { type NodePlace, WORKLOAD_CHANNEL } from '../workloads/request-messages.
 /** A client's connection to one node. Messages arrive in order, and none is lost while it is open. */
 export interface NodeLink {
   readonly name: NodeId
-  /** False for a node of a former version, which takes one request at a time. */
-  readonly takesBatches: boolean
   readonly closed: Promise<unknown>
   /** @returns false if the link is full or closed. */
   send(channel: string, message: Uint8Array): boolean
@@ -20,11 +18,10 @@ export interface NodeLink {
   close(): Promise<void>
 }
 
-/** Where to connect. `name` is undefined if any node will do, and `as` replaces the client's own name. */
+/** Where to connect. `name` is undefined if any node will do. */
 export interface LinkTarget {
   readonly address: Address
   readonly name: NodeId | undefined
-  readonly as: string | undefined
   /** The relays that are tried if the address does not answer at once. */
   readonly homes: readonly NodePlace[]
 }
@@ -42,7 +39,6 @@ export function sessionLinks(options: ConnectOptions): OpenLink {
     void refuseObjects(session)
     return {
       name: session.peer.nodeId,
-      takesBatches: session.stats().services?.includes(CLIENT_SERVICE) ?? false,
       closed: session.closed,
       send: (channel, message) => session.notify(channel, message),
       listen(on) {
@@ -99,7 +95,7 @@ async function reachTrusted(target: LinkTarget, options: ConnectOptions, open: R
 
 /** Opens a session, directly or through a home. A home is asked over the session in `open`, or else over one that ends with the link. */
 async function reach(target: LinkTarget, options: ConnectOptions, open: ReadonlyMap<NodeId, Session>): Promise<Session> {
-  const { address, homes, name, as = options.nodeId } = target
+  const { address, homes, name } = target
   const extra = new Map<NodeId, Promise<Session>>()
   const unneeded = new AbortController()
   using dialling = new LinkedAbort(options.signal, unneeded.signal)
@@ -117,7 +113,6 @@ async function reach(target: LinkTarget, options: ConnectOptions, open: Readonly
       ...options,
       ...(name !== undefined && { expect: name }),
       ...(homes.length > 0 && { relays: homes.map((home) => () => sessionWith(home)) }),
-      nodeId: as,
       service: CLIENT_SERVICE,
     })
     relay = session.stats().relay

@@ -1,5 +1,4 @@
-import { randomInt } from 'node:crypto'
-import type { Clock, DwcpError, NodeId } from '@dwcp/interface'
+import type { DwcpError, NodeId } from '@dwcp/interface'
 import type { NamedCaller, RequestLabels } from '../workloads/batch-types.js'
 import type { NodeLink } from './node-link.js'
 
@@ -27,47 +26,13 @@ export interface OpenRequest extends RequestLabels {
   refusal?: string
   /** Undefined until the request gets its turn. */
   lane: number | undefined
-  /** Set if it is sent under the client's own name and not on its lane. */
-  ownSequence: number | undefined
   /** The link whose node has the request and owes a result. */
   heldBy: NodeLink | undefined
   /** Whether the program has put it aside. It then no longer counts as one of the open requests that a client may have. */
   isAside: boolean
   sends: number
-  /** How many of its sends a node may have taken. Only while there are none may the request change its name. */
+  /** How many of its sends a node may have taken. */
   doubts: number
   resolve(answer: WorkloadAnswer): void
   reject(reason: unknown): void
-}
-
-const PER_MS = 1000
-
-/**
- * The sequences under a client's own name. They follow the time of day, so that a restarted client does not get an answer to its former
- * run, and advance by chance, so that two clients of one name rarely meet.
- */
-export class OwnSequences {
-  readonly #clock: Clock
-  #last = 0
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
-  next(): number {
-    this.#last = Math.max(this.#last + 1, Math.floor(this.#clock.nowMs()) * PER_MS + randomInt(PER_MS))
-    return this.#last
-  }
-
-  /**
-   * Goes on above the sequence that has made a request stale, as after a restart with a clock that was set back.
-   *
-   * @returns false if the request may have been carried out, and then overtaken by that of a client which shares the name.
-   */
-  overtake({ ownSequence = Infinity, doubts }: OpenRequest, newest: number): boolean {
-    if (!Number.isSafeInteger(newest + 2 * PER_MS) || newest < ownSequence) return false
-    if (doubts > 0 && newest <= (Math.floor(this.#clock.nowMs()) + 1) * PER_MS) return false
-    this.#last = Math.max(this.#last, newest + randomInt(PER_MS))
-    return true
-  }
 }

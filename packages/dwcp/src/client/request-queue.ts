@@ -1,18 +1,18 @@
 import { afterPromises, type ByteWriter } from '@dwcp/base'
 import { type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
-import { beginCalls, OWN_LANE, withMark, writeCall } from '../workloads/batch-messages.js'
+import { beginCalls, withMark, writeCall } from '../workloads/batch-messages.js'
 import { BATCH_BYTES } from '../workloads/batch-stream.js'
 import type { Refusal, Result } from '../workloads/batch-types.js'
-import { encodeMessage, type WorkloadReply } from '../workloads/request-messages.js'
+import { encodeMessage, type LocationReply } from '../workloads/request-messages.js'
 import { ClusterRoute } from './cluster-route.js'
 import type { KnownNode, KnownNodes } from './known-nodes.js'
 import type { NodeLink } from './node-link.js'
 import type { OpenRequest } from './open-request.js'
 import { isUnavailable, withUnknownOutcome } from './refusals.js'
-import { resultOf, SingleSender, type SingleSenderParts } from './single-sender.js'
 import { type Seeker, WorkloadSearch } from './workload-search.js'
 
-export interface RequestQueueParts extends SingleSenderParts {
+export interface RequestQueueParts {
+  readonly nodes: KnownNodes
   /** The nodes of the clusters to which the client follows a workload, by their names. */
   readonly clusters: ReadonlyMap<string, KnownNodes>
   readonly instance: string
@@ -26,8 +26,6 @@ export interface RequestQueueParts extends SingleSenderParts {
 
 /** No further request is sent while the open ones have this many bytes, so that one workload does not fill a link. */
 const MAX_OPEN_BYTES = 4 << 20
-/** How long new requests go under the client's own name after a node has asked for that. */
-const OWN_LANE_MS = 1000
 /** While the program holds all requests, silence is no bad sign, and the nodes are asked this many times less often. */
 const ASIDE_PAUSE_RATIO = 10
 
@@ -39,7 +37,6 @@ export class RequestQueue implements Seeker {
   location: Seeker['location']
   readonly #workload: WorkloadId
   readonly #parts: RequestQueueParts
-  readonly #single: SingleSender
   readonly #route: ClusterRoute
   /** Both are in the order of the calls. */
   readonly #open = new Map<number, OpenRequest>()
@@ -53,7 +50,6 @@ export class RequestQueue implements Seeker {
   /** Whether the target has given a request back. Nothing more is sent until there is a reason to think that it would be taken. */
   #isPaused = false
   #isFlushDue = false
-  #ownLaneUntilMs = Number.NEGATIVE_INFINITY
   #search: WorkloadSearch | undefined
   /** How far the workload had come at its last results. A node that has gone back to an old disk learns that from it. */
   #mark: string | undefined
@@ -63,7 +59,6 @@ export class RequestQueue implements Seeker {
   constructor(workload: WorkloadId, parts: RequestQueueParts) {
     this.#workload = workload
     this.#parts = parts
-    this.#single = new SingleSender(workload, parts)
     this.#route = new ClusterRoute(parts.nodes, parts.clusters)
   }
 
@@ -121,18 +116,8 @@ export class RequestQueue implements Seeker {
     this.#search?.onLink(node)
   }
 
-  onReply(node: KnownNode, reply: WorkloadReply): void {
-    if (this.isIdle) return
-    if (reply.kind !== 'answer' && reply.kind !== 'refused') {
-      if (reply.kind !== 'here' && reply.kind !== 'fate' && node === this.#target && node.link?.takesBatches === false) this.#takeBack()
-      if (this.#searching().onReply(node, reply)) this.#heard()
-      return
-    }
-    const [oldest] = this.#open.values()
-    const result = oldest && resultOf(reply, oldest)
-    if (result === undefined) return
-    this.#target = node
-    this.onResults(node, [result])
+  onReply(node: KnownNode, reply: LocationReply): void {
+    if (!this.isIdle && this.#searching().onReply(node, reply)) this.#heard()
   }
 
   onResults(node: KnownNode, results: readonly Result[], mark?: string): void {
@@ -160,10 +145,7 @@ export class RequestQueue implements Seeker {
       if (result.kind !== 'interrupted') request.doubts--
       if (request.heldBy === node.link) request.heldBy = undefined
       if (result.kind === 'refused') hasEnded = this.#refuse(node, request, result) || hasEnded
-      else if (result.kind === 'ownLane') {
-        this.#ownLaneUntilMs = nowMs + OWN_LANE_MS
-        this.#flushSoon()
-      } else if (node === this.#target) this.#isPaused = true
+      else if (node === this.#target) this.#isPaused = true
     }
     if (!hasEnded || node !== this.#target) return
     node.isStandby = false
@@ -181,13 +163,8 @@ export class RequestQueue implements Seeker {
     this.#flushSoon()
   }
 
-  probe(node: KnownNode): boolean {
-    if (node.link?.takesBatches !== false) {
-      node.send(encodeMessage({ kind: 'locate', workload: this.#workload }))
-      return true
-    }
-    node.askForStandbys(this.#workload, this.#parts.clock.monotonicMs(), true)
-    return this.#sendOldest(node)
+  probe(node: KnownNode): void {
+    node.send(encodeMessage({ kind: 'locate', workload: this.#workload }))
   }
 
   giveUp(error: Error): void {
@@ -219,7 +196,7 @@ export class RequestQueue implements Seeker {
   }
 
   /** @returns whether the request has ended. */
-  #refuse(node: KnownNode, request: OpenRequest, { code, message, newest }: Refusal): boolean {
+  #refuse(node: KnownNode, request: OpenRequest, { code, message }: Refusal): boolean {
     const details = { node: node.name, workload: this.#workload }
     const error = new DwcpError(code, message, { retryable: code === 'ERR_WORKLOAD_DISK_FULL', details })
     // An earlier send may have been carried out, perhaps by a former owner. Only the workload can tell, when it answers again.
@@ -230,25 +207,8 @@ export class RequestQueue implements Seeker {
       this.#searching().askAll()
       return false
     }
-    if (
-      code === 'ERR_WORKLOAD_STALE_REQUEST' &&
-      !request.named &&
-      newest !== undefined &&
-      this.#parts.ownSequences.overtake(request, newest)
-    ) {
-      request.ownSequence = this.#parts.ownSequences.next()
-      this.#flushSoon()
-      return false
-    }
     this.abandon(request, error)
     return true
-  }
-
-  /** A node of a former version says only where the workload is, and not which request it has not kept. */
-  #takeBack(): void {
-    const [oldest] = this.#open.values()
-    if (oldest !== undefined) oldest.heldBy = undefined
-    this.#isPaused = true
   }
 
   #putAside(request: OpenRequest): void {
@@ -264,7 +224,6 @@ export class RequestQueue implements Seeker {
     if (request.isAside) this.#aside--
     else this.#openBytes -= request.payload.length
     if (request.lane !== undefined) this.#freeLanes.push(request.lane)
-    this.#single.release()
     if (!this.isIdle) this.#flushSoon()
   }
 
@@ -288,12 +247,10 @@ export class RequestQueue implements Seeker {
     const nowMs = this.#parts.clock.monotonicMs()
     // The question goes first, so that a client which has an answer also knows the standbys.
     node.askForStandbys(this.#workload, nowMs, false)
-    if (link.takesBatches) return this.#sendBatches(node, link, nowMs < this.#ownLaneUntilMs)
-    const [oldest] = this.#open.values()
-    if (oldest?.heldBy !== link) this.#sendOldest(node)
+    this.#sendBatches(node, link)
   }
 
-  #sendBatches({ batches }: KnownNode, link: NodeLink, isOwnLaneOnly: boolean): void {
+  #sendBatches({ batches }: KnownNode, link: NodeLink): void {
     let batch: ByteWriter | undefined
     let previous = 0
     /** The highest sequence so far of each named caller. */
@@ -302,17 +259,13 @@ export class RequestQueue implements Seeker {
       const { named } = request
       const before = named ? (namedPrevious?.get(named.name) ?? 0) : previous
       const isRepeated = request.doubts > 0
-      const isOwn = !named && (isRepeated ? request.ownSequence !== undefined : isOwnLaneOnly)
-      // The workload cannot keep such a request in order with the lanes, so it is open alone.
-      if (isOwn && previous > 0) break
       if (request.heldBy !== link) {
-        request.ownSequence = isOwn ? (request.ownSequence ?? this.#parts.ownSequences.next()) : undefined
-        const { sequence, lane = OWN_LANE, ownSequence, payload, tenant, traceparent } = request
+        const { sequence, lane = 0, payload, tenant, traceparent } = request
         batch ??= withMark(beginCalls(this.#parts.instance, this.#workload), this.#mark)
         writeCall(batch, {
           sequence,
-          lane: named ? (named.lane ?? 1) : isOwn ? OWN_LANE : lane,
-          order: ownSequence ?? (before < (named?.sequence ?? sequence) ? before : 0),
+          lane: named ? (named.lane ?? 1) : lane,
+          order: before < (named?.sequence ?? sequence) ? before : 0,
           isRepeated,
           tenant,
           traceparent,
@@ -327,20 +280,10 @@ export class RequestQueue implements Seeker {
         batches?.send(batch.finishPooled())
         batch = undefined
       }
-      if (isOwn) break
       if (named) (namedPrevious ??= new Map()).set(named.name, Math.max(before, named.sequence))
       else previous = request.sequence
     }
     if (batch !== undefined) batches?.send(batch.finishPooled())
-  }
-
-  /** @returns false if the node cannot be asked for it. */
-  #sendOldest(node: KnownNode): boolean {
-    const [oldest] = this.#open.values()
-    const error = oldest && this.#single.send(node, oldest)
-    if (oldest === undefined || error === undefined) return true
-    if (node === this.location?.node || this.nodes.all.length === 1) this.abandon(oldest, error)
-    return false
   }
 
   #searching(): WorkloadSearch {

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { checkInteger, checkNumber, checkObject, checkSignal, checkString, refuseUnknown, TIMER_MS_MAX, wrongType } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type WorkloadId } from '@dwcp/interface'
-import { laneOwner, MAX_NAME_LENGTH } from '../workloads/batch-messages.js'
+import { MAX_NAME_LENGTH } from '../workloads/batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from '../workloads/batch-stream.js'
 import type { NamedCaller, RequestLabels } from '../workloads/batch-types.js'
 import { KnownNodes } from './known-nodes.js'
 import type { OpenLink } from './node-link.js'
-import { type OpenRequest, OwnSequences, type WorkloadAnswer } from './open-request.js'
+import type { OpenRequest, WorkloadAnswer } from './open-request.js'
 import { RequestQueue, type RequestQueueParts } from './request-queue.js'
 
 /** The options of one request to a workload. */
@@ -32,8 +32,6 @@ interface RequesterOptions {
   readonly open: OpenLink
   /** The clusters to which it follows a workload that was handed over, by their names. */
   readonly clusters?: ReadonlyMap<string, ClusterLinks>
-  /** The client's name, if nothing proves it, so that it may take others. */
-  readonly claimedName?: string | undefined
   /** Whether it keeps a link to some node of its own cluster while it is idle. */
   readonly staysLinked?: boolean
   readonly clock: Clock
@@ -61,7 +59,7 @@ export class Requester {
 
   constructor(
     addresses: readonly Address[],
-    { open, clusters, claimedName, staysLinked, clock, resendMs = 100, maxOpenRequests = MAX_OPEN_REQUESTS }: RequesterOptions,
+    { open, clusters, staysLinked, clock, resendMs = 100, maxOpenRequests = MAX_OPEN_REQUESTS }: RequesterOptions,
   ) {
     const instance = randomBytes(12).toString('base64url')
     const last = { sequence: 0, lane: 0 }
@@ -72,8 +70,6 @@ export class Requester {
       clock,
       resendMs,
       maxOpenRequests,
-      ownSequences: new OwnSequences(clock),
-      laneOwner: claimedName === undefined ? undefined : laneOwner(claimedName, instance),
       nextSequence: () => ++last.sequence,
       nextLane: () => ++last.lane,
     }
@@ -108,7 +104,6 @@ export class Requester {
         isExpected: options.isExpected,
         outlasts: options.outlasts,
         lane: undefined,
-        ownSequence: undefined,
         heldBy: undefined,
         isAside: false,
         sends: 0,

@@ -15,7 +15,6 @@ function searchAmong(count: number, isOwnerSilent = true): string[][] {
   for (let at = 2; at < count; at++) nodes.find(`n${at}`, addressOf(at))
   owner.useLink({
     name: 'n1',
-    takesBatches: true,
     closed: new Promise(ignore),
     send: () => true,
     listen: (on) =>

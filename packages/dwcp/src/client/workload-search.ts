@@ -17,8 +17,8 @@ export interface Seeker {
   readonly isHeld: boolean
   /** Sends the requests to this node from now on. */
   aim(node: KnownNode): void
-  /** Asks a node whether it runs the workload. @returns false if it cannot be asked that. */
-  probe(node: KnownNode): boolean
+  /** Asks a node whether it runs the workload. */
+  probe(node: KnownNode): void
   giveUp(error: Error): void
 }
 
@@ -194,7 +194,7 @@ export class WorkloadSearch {
   #ask(node: KnownNode): void {
     this.#askedAt.set(node, this.#waited)
     if (node === this.#seeker.location?.node) this.#isOwnerAnswering = false
-    if (!this.#seeker.probe(this.#note(node))) this.#askFate(node)
+    this.#seeker.probe(this.#note(node))
   }
 
   #askFate(node: KnownNode): void {

@@ -244,12 +244,11 @@ export class CopyChecks {
         if (isOrdered) this.orderedBytes += bytes
         return rest(restMsFor(bytes))
       }
-      const canAsk = (node: string): boolean => peers.supports(node, 'copy-checks')
       const found = findings.length
       try {
         await rest(depth === 'bytes' ? restMsFor(COPY_BYTES) : this.#isAsleep(id) ? 0 : LOOK_REST_MS)
         for (let looks = 0; isOrdered && looks < RETIRING.looks && this.#isRetiring(id); looks++) await rest(RETIRING.lookMs)
-        findings.push(...(await this.#check(id, { depth, isOrdered, round, pace, canAsk, signal: ending.signal })))
+        findings.push(...(await this.#check(id, { depth, isOrdered, round, pace, signal: ending.signal })))
       } catch (error) {
         signal.throwIfAborted()
         // A copy that is no longer needed may be deleted while it is read.

@@ -52,9 +52,7 @@ export function keeperOptions(
     isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
     isOldCopy,
     inQueue: (workload, copy, { isUrgent, signal }) => queue.run(workload, copy, signal, isUrgent ? 'call' : 'healing'),
-    findsModules: (node) => peers.supports(node, 'named-modules'),
     membership: {
-      canRest: (node) => peers.supports(node, 'resting-replicas'),
       isGone: (node) => peers.isGone(node),
       doubtedMs: (node) => peers.doubtedMs(node),
     },

@@ -40,7 +40,7 @@ export interface CopyOptions {
 export interface MachineBackups {
   /** The machines that have disks or were stopped, each with the node that has the newest. */
   list(): readonly { readonly id: WorkloadId; readonly node: NodeId; readonly sizeBytes?: number }[]
-  /** Has a node take the archive of a machine, on or off, and gives it to `sink`. @returns false if that node is too old for this */
+  /** Has a node take the archive of a machine, on or off, and gives it to `sink`. @returns false if that node has none */
   copy(
     workload: WorkloadId,
     options: ArchiveOptions & CopyOptions & { readonly node: NodeId },
@@ -93,7 +93,7 @@ export interface BackupAccess {
    * @returns false if it has ended or finished.
    */
   copy(workload: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal, options?: CopyOptions): Promise<boolean>
-  /** The owner of a durable program, or undefined if it does not run. @throws `ERR_CORE_NO_ANSWER`, `ERR_CORE_OLDER_NODE` if `replace` would */
+  /** The owner of a durable program, or undefined if it does not run. @throws `ERR_CORE_NO_ANSWER` if `replace` would */
   replaceableOn?(workload: WorkloadId): Promise<NodeId | undefined>
   /**
    * Has the owner of a durable program go on from a checkpoint, with the settings and the clients that it has now. After a failure or a

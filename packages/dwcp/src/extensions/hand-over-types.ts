@@ -1,4 +1,4 @@
-import type { DwcpError, NodeId, WorkloadId } from '@dwcp/interface'
+import type { DwcpError, WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -39,8 +39,6 @@ export interface HandOverAccess {
    * name, and the incarnation whose `life` is the key's value stays paused.
    */
   holdKey(workload: WorkloadId): string
-  /** Whether a member obeys holds. Undefined if nothing is known of it. */
-  obeysHolds(member: NodeId): boolean | undefined
   /** The hosts and functions for which a class of this node waits, or which it has used in the last ten minutes. */
   effectsOf(workload: WorkloadId): readonly EffectUse[]
   /** Says why this node would refuse one of the effects that another has named with `effectsOf`. Undefined if it allows all. */

@@ -113,7 +113,7 @@ function isBehindNat({ advertised, transport }: Network, seed: NodeId): boolean 
 }
 
 /**
- * Says why a node that knows no member has not joined. Undefined if it was not told to, or has found a node of a version without gossip.
+ * Says why a node that knows no member has not joined. Undefined if it was not told to.
  * @param answers - By the index of the address in `seeds`.
  */
 export function whyNotJoined({ fleet, greetings, seeds }: Network, answers: ReadonlyMap<number, JoinAnswer>): string | undefined {
@@ -122,8 +122,8 @@ export function whyNotJoined({ fleet, greetings, seeds }: Network, answers: Read
     if (error !== undefined) return `at ${formatAddress(seed)}, ${messageOf(error)}`
     const theirs = peer !== undefined && greetings.fleets.has(peer) ? greetings.fleets.get(peer) : fleet
     if (theirs === fleet) return `${formatAddress(seed)} has not let it in yet`
-    return theirs && `${peer} is in the fleet ${JSON.stringify(theirs)}`
+    return `${peer} is ${theirs === undefined ? 'older than 3.4.0' : `in the fleet ${JSON.stringify(theirs)}`}`
   })
-  if (reasons.length === 0 || reasons.includes(undefined)) return undefined
+  if (reasons.length === 0) return undefined
   return `this node has joined no fleet, so check --join and the node there: ${reasons.join('; ')}`
 }

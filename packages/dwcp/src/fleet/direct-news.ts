@@ -96,7 +96,7 @@ export class DirectNews {
   async #ask(): Promise<void> {
     const { calls, domains, early, group, view } = this.#parts
     const leader = group?.status().leader ?? view.alive().find((node) => view.membersLedBy(node) !== undefined)
-    if (leader === undefined || !view.isAlive(leader) || !view.supports(leader, 'direct-news')) return
+    if (leader === undefined || !view.isAlive(leader)) return
     for (let count = NEWS_PAGE; count === NEWS_PAGE;) {
       const position = this.#heard?.leader === leader ? this.#heard.position : 0
       const page = v.parse(NewsPageSchema, await calls.call(leader, { kind: 'news-since', position }))
@@ -125,7 +125,6 @@ export class DirectNews {
   #isLarge(): boolean {
     const { group, view } = this.#parts
     if (group === undefined || group.status().protocol !== 'raft' || !isLargeGroup(group)) return false
-    const others = view.members()
-    return others.length > SMALL_FLEET && others.every((node) => view.supports(node, 'direct-news'))
+    return view.members().length > SMALL_FLEET
   }
 }

@@ -22,6 +22,8 @@ export interface FleetCallParts {
   readonly maxModuleBytes: number
   /** Whether the fleet has given a node up. */
   readonly isGone: (node: NodeId) => boolean
+  /** Throws if this node does not work with that one. */
+  readonly requirePeer: (node: NodeId) => void
   /** Throws if the peer may not send a module. It is called before one is read. */
   readonly authorize: (from: Principal) => void
 }
@@ -73,7 +75,6 @@ const MAX_WORKING = 1024
 /** What a request may have besides its module. */
 const HEADER_BYTES = 4096
 
-/** A node up to 3.3.0 sends none, and ignores them. */
 const Details = v.optional(v.record(v.string(), v.unknown()))
 const EnvelopeSchema = v.variant('kind', [
   v.object({ kind: v.literal('ask'), id: Name, request: v.unknown(), isFollowed: v.exactOptional(v.boolean()) }),
@@ -125,12 +126,13 @@ export class FleetCalls implements Disposable {
   }
 
   /**
-   * @param onEvent - Gets the progress, some of which may be lost. Give it only for a peer that knows `followed-calls`.
+   * @param onEvent - Gets the progress, some of which may be lost.
    * @throws what the peer has thrown, with the peer as `details.node` unless that names another node; `ERR_CORE_NO_ANSWER` if it is silent,
    * in which case it may have carried the request out.
    */
   async call(to: NodeId, request: FleetRequest, signal?: AbortSignal, onEvent?: (event: object) => void): Promise<unknown> {
-    const { clock, isGone } = this.#parts
+    const { clock, isGone, requirePeer } = this.#parts
+    requirePeer(to)
     const id = randomUUID()
     const silenceMs = QUESTION_SILENCE_MS.get(request.kind) ?? ORDER_SILENCE_MS
     using ending = new LinkedAbort(signal, this.#closing.signal)

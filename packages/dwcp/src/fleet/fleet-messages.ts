@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import type { Address, HostTraits, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
+import type { HostTraits, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import type { EnvChange, LogLevel } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
@@ -8,7 +8,6 @@ import { type MessageParser, messageParser, Name } from '../links/message-parser
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
 import type { EffectUse } from '../workloads/owned-programs.js'
-import { AddressSchema } from '../workloads/request-messages.js'
 import { WORKLOAD_STATUSES, type WorkloadStatusName } from '../workloads/workload-status.js'
 import { type DiskRecord, DiskRecordSchema } from './disk-records.js'
 import type {
@@ -48,18 +47,16 @@ export interface NodeMetadata {
   readonly free: NodeResources
   readonly labels: Labels
   readonly isDraining: boolean
-  /** Present while it drains, unless its version does not say why. */
+  /** Present while it drains. */
   readonly isHostGoingDown?: boolean
   readonly isInGroup: boolean
   /** Whether it was started with `join`. */
   readonly hasJoined: boolean
-  /** The kinds of workloads that it runs. A node without them runs only programs, and knows neither images nor `domain`. */
+  /** The kinds of workloads that it runs. */
   readonly kinds?: readonly string[]
-  /** Which orders for flags it has, and which of its components behave as in v1. A node without this knows neither `flags` nor `trace`. */
+  /** Which orders for flags it has, and which of its components behave as in v1. */
   readonly flags?: { readonly digest: string; readonly v1: number }
-  /** Tells nodes of 3.0.0 what `level` tells later ones: that it keeps a workload stopped during a hand-over. */
-  readonly holds?: boolean
-  /** How many features it knows. Only `supports` reads this. */
+  /** How many features it knows. */
   readonly level?: number
   /** For people only: nothing is decided by it. */
   readonly version?: string
@@ -75,7 +72,7 @@ export interface NodeMetadata {
   readonly isStarved?: boolean
 }
 
-/** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
+/** An entry that a node publishes in the shared state. `members` are those of the group that it leads. */
 export type FleetRecord =
   /** One that ends with the process of its node has the `instance` of that. */
   | { readonly workload: Omit<PublishedWorkload, 'node'>; readonly instance?: number }
@@ -84,7 +81,6 @@ export type FleetRecord =
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
   | { readonly relayed: readonly Omit<RelayedLink, 'from'>[] }
   | { readonly unreachable: readonly Omit<UnreachablePair, 'from'>[] }
-  | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
   | { readonly warnings: readonly Warning[]; readonly unloaded?: readonly Unloaded[] }
   | { readonly members: readonly NodeId[] }
   | { readonly traits: Readonly<Record<string, HostTraits>> }
@@ -276,7 +272,6 @@ const readMetadata: MessageParser<NodeMetadata> = messageParser(
     hasJoined: v.boolean(),
     kinds: v.exactOptional(v.array(Name)),
     flags: v.exactOptional(v.object({ digest: v.string(), v1: Amount })),
-    holds: v.exactOptional(v.boolean()),
     level: v.exactOptional(Amount),
     version: v.exactOptional(Name),
     relays: v.exactOptional(v.boolean()),
@@ -367,7 +362,6 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   }),
   v.object({ relayed: v.pipe(v.array(v.object({ to: Name, relay: Name })), v.maxLength(REACH_LISTED_MAX)) }),
   v.object({ unreachable: v.pipe(v.array(v.object({ to: Name, reason: Reason })), v.maxLength(REACH_LISTED_MAX)) }),
-  v.object({ peer: v.object({ id: Name, address: AddressSchema, state: v.picklist(['alive', 'suspect', 'gone']) }) }),
   v.object({
     warnings: v.array(
       v.object({ kind: Name, message: v.string(), workload: v.exactOptional(v.string()), isShared: v.exactOptional(v.boolean()) }),

@@ -34,9 +34,9 @@ export interface FleetMember {
   readonly address?: Address
   readonly state: MemberState
   readonly isSelf: boolean
-  /** False for a node of a version without gossip. Only its name, its address and the state of this node's link to it are known. */
+  /** Always true. Nodes and commands of 3.4.0 read it. */
   readonly gossips: boolean
-  /** Its version and the commit of its build, such as `3.0.0+1a2b3c4d`. Absent before 3.0.0, and if an application has bundled DWCP. */
+  /** Its version and the commit of its build, such as `3.0.0+1a2b3c4d`. Absent if an application has bundled DWCP. */
   readonly version?: string
   /** The class of this node's link to it. It is `hybrid` until the link has been measured. Absent while there has been no link. */
   readonly mode?: NetworkMode
@@ -48,7 +48,7 @@ export interface FleetMember {
   readonly labels: Readonly<Record<string, string>>
   /** The kinds of workloads that it runs. Absent for a node of a version that runs only WebAssembly programs. */
   readonly kinds?: readonly string[]
-  /** What its drivers say of its host, by their kinds. Absent until they have said something, and for a node of 3.1.0 or earlier. */
+  /** What its drivers say of its host, by their kinds. Absent until they have said something. */
   readonly traits?: Readonly<Record<string, HostTraits>>
   /** The bridges that it offers to machines. Absent until it has said which, and if it runs no machines. A node of 3.4.0 has none. */
   readonly bridges?: readonly string[]
@@ -108,7 +108,7 @@ export interface FleetWorkload {
   readonly network?: NonNullable<HostedWorkload['network']>
 }
 
-/** A workload as its node has published it. A node of an older version publishes no status. */
+/** A workload as its node has published it. */
 export type PublishedWorkload = Omit<FleetWorkload, 'status'> & { readonly status?: WorkloadStatusName | undefined }
 
 /** A link that `from` has measured. Links that carry only gossip are not measured. */
@@ -224,7 +224,7 @@ export interface NodeFleet {
    * starts, stops or moves can also be in `workloads` for a moment, which then tells more.
    */
   off(): readonly OffWorkloadStatus[]
-  /** Which nodes have snapshots of which machines. Those nodes may be gone. One of 3.3.0 does not tell. */
+  /** Which nodes have snapshots of which machines. Those nodes may be gone. */
   snapshotHolders?(): readonly { readonly workload: WorkloadId; readonly node: NodeId }[]
   /** The measured links of all nodes that are not gone. */
   links(): readonly FleetLinkStatus[]
@@ -249,7 +249,7 @@ export interface NodeFleet {
   start(workload: WorkloadId, options?: FleetOrderOptions): Promise<void>
   /**
    * Ends a workload, on whichever node it runs. The state of a program is deleted; `stop` keeps it.
-   * @throws `ERR_CORE_OLDER_NODE` if that node's version takes no such command, `ERR_CORE_DENIED`, `ERR_CORE_NO_ANSWER`; otherwise as `end`
+   * @throws `ERR_CORE_DENIED`, `ERR_CORE_NO_ANSWER`; otherwise as `end`
    * of a node.
    */
   end(workload: WorkloadId, options?: FleetOrderOptions & { readonly reason?: string }): Promise<void>

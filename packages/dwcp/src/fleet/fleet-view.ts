@@ -71,15 +71,6 @@ export class FleetView implements Disposable {
   nodes(): readonly FleetMember[] {
     const { domains, membership, network, ownMetadata, ownRecords, reputation } = this.#parts
     const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
-    for (const [, record] of this.#liveRecords('nodes')) {
-      if (!('peer' in record)) continue
-      const { id, state } = record.peer
-      const known = nodes.get(id)
-      // A member may have gone back to a version without gossip.
-      if (known !== undefined && !(known.state === 'gone' && state === 'alive')) continue
-      const link = withoutUndefined({ mode: network.links.knownMode(id) })
-      nodes.set(id, { ...record.peer, isSelf: false, gossips: false, ...link, ...profileOf(undefined), reputation: reputation.score(id) })
-    }
     const { address } = network.advertised
     nodes.set(this.#self, {
       id: this.#self,
@@ -94,11 +85,11 @@ export class FleetView implements Disposable {
     return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
   }
 
-  /** The entry of `nodes` for one node. For a live member, its cost does not grow with the fleet. */
+  /** The entry of `nodes` for one node. For another node, its cost does not grow with the fleet. */
   named(node: NodeId): readonly FleetMember[] {
-    const member = node !== this.#self && this.isMember(node) ? this.member(node) : undefined
-    if (member === undefined) return this.nodes().filter(({ id }) => id === node)
-    return [{ ...member, ...withoutUndefined({ domain: this.#parts.domains.of(node) }) }]
+    if (node === this.#self) return this.nodes().filter(({ isSelf }) => isSelf)
+    const member = this.member(node)
+    return member === undefined ? [] : [{ ...member, ...withoutUndefined({ domain: this.#parts.domains.of(node) }) }]
   }
 
   /** Another node that takes part in gossip. Unlike `nodes`, this does not ask for this node's records, so those may use it. */
@@ -253,6 +244,11 @@ export class FleetView implements Disposable {
   metadata(node: NodeId): NodeMetadata | undefined {
     const member = this.#parts.membership.member(node)
     return node === this.#self ? this.#parts.ownMetadata() : member && parseMetadata(member.metadata)
+  }
+
+  /** Whether gossip has told of a node, which may be gone by now. */
+  knows(node: NodeId): boolean {
+    return this.metadata(node) !== undefined
   }
 
   supports(node: NodeId, feature: Feature): boolean {

@@ -8,7 +8,7 @@ import { setBounded } from '../links/bounded-map.js'
 import type { Network } from '../links/network.js'
 import { formatAddress } from '../links/peer-directory.js'
 import type { Own } from '../owned.js'
-import { supports } from './features.js'
+import { OLDEST_LEVEL } from './features.js'
 import { type NodeMetadata, parseMetadata } from './fleet-messages.js'
 import { gateNewcomers } from './newcomer-gate.js'
 
@@ -28,7 +28,7 @@ interface GossipParts {
 /** Starts the membership protocol with the nodes that belong to this fleet, and learns the addresses and homes of all members from it. */
 export function startGossip(parts: GossipParts): Membership {
   const { network, metadata, region, signer, isCatchingUp, reputation, own, clock, logger } = parts
-  const { advertised, fleet, greetings, homes, links, peers, transport } = network
+  const { advertised, fleet, greetings, homes, links, olderPeers, peers, transport } = network
   const address = formatAddress(advertised.address)
   const mustWait = (peer: NodeId): boolean => membership.member(peer) === undefined && isCatchingUp(peer)
   const membership: Membership = own(
@@ -67,8 +67,17 @@ export function startGossip(parts: GossipParts): Membership {
   homes.gossip = {
     relays: () => membership.members().flatMap(({ id, state }) => (state === 'alive' && isRelay(id) ? [id] : [])),
     isHidden: (id) => profiles.get(id)?.isHidden === true,
-    usesHomes: (id) => supports(profiles.get(id), 'homes'),
+    isKnown: (id) => profiles.get(id) !== undefined,
   }
+  const checkVersion = (peer: NodeId): void => {
+    const member = membership.member(peer)
+    // A node that is gone may come back upgraded.
+    const profile = member === undefined || member.state === 'gone' ? undefined : parseMetadata(member.metadata)
+    const lacksGossip = greetings.fleets.has(peer) && greetings.fleets.get(peer) === undefined
+    if (lacksGossip || (profile !== undefined && (profile.level ?? 0) < OLDEST_LEVEL)) olderPeers.refuse(peer, profile?.version)
+    else olderPeers.accept(peer)
+  }
+  own(membership.onChange(({ id }) => checkVersion(id)))
   advertised.changes.follow((next) => membership.update({ address: formatAddress(next) }))
   own(membership.onChange(({ id }) => peers.enrol(id)))
   own(membership.onChange(learnHomes))
@@ -88,8 +97,8 @@ export function startGossip(parts: GossipParts): Membership {
   })
   greetings.follow((peer) => {
     const theirs = greetings.fleets.get(peer)
-    // A node without gossip connects only for work, and probes the link from its side anyway.
-    if (theirs === undefined) return links.use(peer)
+    checkVersion(peer)
+    if (theirs === undefined) return
     if (theirs !== fleet) return warnOnce(`${peer} is in the fleet ${JSON.stringify(theirs)}, and fleets of different names never merge`)
     // A stranger that has been told to join this node begins the gossip itself.
     if (!peers.isStranger(peer)) join(peer)

@@ -75,17 +75,17 @@ export class Launches implements AsyncDisposable {
     ]
   }
 
-  /** Sends a launch with `call`. A node that announces no kinds (`isPlain`) knows only the request with a module. */
+  /** Sends a launch with `call`. */
   async send(
     launch: Launch,
-    { to, isPlain, signal }: { readonly to: NodeId; readonly isPlain: boolean; readonly signal: AbortSignal | undefined },
+    { to, signal }: { readonly to: NodeId; readonly signal: AbortSignal | undefined },
     call: (request: RunRequest) => Promise<unknown>,
   ): Promise<unknown> {
     const { workload, needs, fields, image, durable, onBehalfOf } = launch
     const common = { kind: 'run', workload, needs, ...withoutUndefined({ durable, onBehalfOf }) } as const
     if (image === undefined) return call({ ...common, fields })
     const isCheckpoint = fields['isCheckpoint'] === true
-    if (needs.kind === undefined && !isCheckpoint && (isPlain || image.lengthBytes <= INLINE_BYTES)) {
+    if (needs.kind === undefined && !isCheckpoint && image.lengthBytes <= INLINE_BYTES) {
       const { seed } = fields
       return call({ ...common, module: await bytesOf(image), ...(typeof seed === 'number' && { seed }) })
     }

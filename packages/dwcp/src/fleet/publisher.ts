@@ -196,16 +196,13 @@ export class Publisher implements Disposable {
   }
 }
 
-/** The records of a node's measured links, and of its peers without gossip. */
-export function linkRecords(network: Network, hasLinks: boolean): FleetRecords {
-  const { advisor, greetings, links, peers } = network
+/** The records of a node's measured links. */
+export function linkRecords(network: Network): FleetRecords {
+  const { advisor, greetings, links } = network
   const records = new Map<string, FleetRecord>()
   for (const [id, fleet] of greetings.fleets) {
-    const [address] = peers.lookup(id)
-    const [link] = hasLinks && links.isUsed(id) ? links.status(id) : []
-    if (fleet === undefined && address)
-      records.set(`nodes/${id}`, { peer: { id, address, state: network.isConnected(id) ? 'alive' : 'gone' } })
-    if (!link?.up || (fleet ?? network.fleet) !== network.fleet) continue
+    const [link] = links.isUsed(id) ? links.status(id) : []
+    if (!link?.up || fleet !== network.fleet) continue
     const { mode, rttMs, bytesPerSecond } = link
     const { p10, p50, p90 } = advisor.forecast(id, { horizonMs: FORECAST_MS }).capacityBytesPerSecond
     const forecastBytesPerSecond = p50 > 0 ? { p10, p50, p90 } : undefined

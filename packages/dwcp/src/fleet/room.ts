@@ -134,10 +134,9 @@ export function withMemory(needs: Needs, memoryBytes: number): Needs {
 }
 
 /** Says why a member gets no workload at all. */
-export function whyUnfit({ gossips, reputation, state }: FleetMember): string | undefined {
+export function whyUnfit({ reputation, state }: FleetMember): string | undefined {
   if (reputation === 0) return 'it is excluded'
-  if (state !== 'alive') return `it is ${state}`
-  return gossips ? undefined : 'its version does not report its room'
+  return state === 'alive' ? undefined : `it is ${state}`
 }
 
 /** Says why a node cannot take a workload. Undefined if it can. */

@@ -34,7 +34,7 @@ export class StateRestores {
   ): Promise<void> {
     const { calls, durable, launches, self } = this.#parts
     if (owner === self) return durable.restore(workload, epoch, checkpoint)
-    await launches.send({ ...LAUNCH, workload, image: checkpoint }, { to: owner, isPlain: false, signal }, ({ image }) =>
+    await launches.send({ ...LAUNCH, workload, image: checkpoint }, { to: owner, signal }, ({ image }) =>
       calls.call(owner, { kind: 'restore', workload, epoch, image }, signal),
     )
   }

@@ -43,29 +43,23 @@ export function reworded(error: DwcpError, message: string | undefined): DwcpErr
 
 function whyNoRelay(peer: NodeId, metadata: NodeMetadata | undefined, parts: Parts): readonly [cause: string, remedy: string] {
   if (!parts.hasTls) return ['a relay needs TLS', 'Give the nodes identities with "dwcp trust"']
-  if (metadata?.relays === undefined) return ['its version takes no calls through a relay', `Upgrade ${peer}`]
-  const homes = named(metadata.homes ?? [])
+  const homes = named(metadata?.homes ?? [])
   if (homes !== '')
     return [`no call gets through its relay ${homes}`, 'Check that both nodes can dial that relay and have the right to use it']
   const dialled = dialledDirectly(parts)
   const offering = named(dialled.flatMap(({ id, offersRelay }) => (offersRelay ? [id] : [])))
   if (offering !== '') return ['it has no relay', `Let it dial ${offering}`]
-  const off = named(dialled.flatMap(({ id, knowsRelays }) => (knowsRelays ? [id] : [])))
+  const off = named(dialled.map(({ id }) => id))
   if (off !== '') return [`relaying is switched off on ${off}`, 'Switch it on there']
-  const older = named(dialled.map(({ id }) => id))
-  if (older !== '') return [`the version of ${older} cannot relay`, `Upgrade ${older}`]
   return ['there is no relay', 'Add a node that both can dial']
 }
 
-/** The members that could be relays. One of an older version does not say that it is hidden, so this node must have dialled it. */
-function dialledDirectly({ membership, transport }: Parts): readonly { id: NodeId; offersRelay: boolean; knowsRelays: boolean }[] {
+/** The members that could be relays. */
+function dialledDirectly({ membership, transport }: Parts): readonly { id: NodeId; offersRelay: boolean }[] {
   return membership.members().flatMap(({ id, metadata: bytes }) => {
     const session = transport.sessionStats(id)
     if (session === undefined || session.relay !== undefined) return []
-    const metadata = parseMetadata(bytes)
-    const knowsRelays = metadata?.relays !== undefined
-    if (metadata?.isHidden || !(knowsRelays || session.isCaller)) return []
-    return [{ id, offersRelay: session.offersRelay === true, knowsRelays }]
+    return parseMetadata(bytes)?.isHidden ? [] : [{ id, offersRelay: session.offersRelay === true }]
   })
 }
 

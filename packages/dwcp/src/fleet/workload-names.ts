@@ -96,7 +96,7 @@ export class WorkloadNames {
   async findReplica(workload: WorkloadId): Promise<Holder | undefined> {
     const { calls, view } = this.#parts
     const [last] = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)
-    const node = last?.durable?.keepers.find((one) => one !== last.node && view.isAlive(one) && view.supports(one, 'copy-checks'))
+    const node = last?.durable?.keepers.find((one) => one !== last.node && view.isAlive(one))
     if (last === undefined || node === undefined) return undefined
     // The record of a node that is gone outlasts the end of its workload.
     const answer = await calls.call(node, { kind: 'copies', workload, after: '' }).catch(() => undefined)

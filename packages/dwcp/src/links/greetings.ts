@@ -9,7 +9,7 @@ import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
 /** The greetings that two nodes exchange when they connect: the name of the fleet, any homes, and then the address. Clients send none. */
 export interface Greetings extends AsyncDisposable {
-  /** The fleet of each node that has greeted. It is undefined for a node of a version without gossip, which sends only its address. */
+  /** The fleet of each node that has greeted. It is undefined for an early alpha, which sends only its address and is refused. */
   readonly fleets: ReadonlyMap<NodeId, string | undefined>
   /** Connects to a peer. Both ends then greet. */
   dial(peer: NodeId): void
@@ -18,9 +18,7 @@ export interface Greetings extends AsyncDisposable {
 }
 
 const ADDRESS_CHANNEL = 'address'
-/** Nodes of former versions ignore this channel. */
 const FLEET_CHANNEL = 'fleet'
-/** Nodes of former versions ignore this one too. */
 const HOMES_CHANNEL = 'homes'
 const MAX_BYTES = 300
 const parseHomes = messageParser(v.array(Name))

@@ -14,7 +14,7 @@ export interface RelayGossip {
   relays(): readonly NodeId[]
   isHidden(node: NodeId): boolean
   /** False for a node of a version that reaches nobody through a relay. */
-  usesHomes(node: NodeId): boolean
+  isKnown(node: NodeId): boolean
 }
 
 interface HomesParts {

@@ -36,6 +36,7 @@ import { watchClocks } from './clock-watch.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { Homes } from './homes.js'
 import { CLIENT_SERVICE, createLinks, type Links, RELAY_SERVICE, TRUST_SERVICE } from './link-monitor.js'
+import { OlderPeers } from './older-peers.js'
 import { OwnAddress } from './own-address.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 import { nameAt } from './peer-names.js'
@@ -51,6 +52,7 @@ export interface Network {
   readonly links: Links
   readonly advisor: RateAdvisor
   readonly greetings: Greetings
+  readonly olderPeers: OlderPeers
   readonly advertised: OwnAddress
   readonly homes: Homes
   /** Whether this node is a relay. */
@@ -133,6 +135,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const usesIPv6 = hasIPv6() && [...resolved, given ? await resolveHost(given) : []].some(needsIPv6)
   const host = options.listen?.host ?? (isLocal ? (isIPv6(given?.host ?? '') ? '::1' : '127.0.0.1') : usesIPv6 ? '::' : '0.0.0.0')
   const failedDials: Network['failedDials'] = new Broadcast()
+  const olderPeers = new OlderPeers()
   let serveClient = (session: Session): void => void setImmediate(() => session.destroy())
   let isNeeded = (_peer: NodeId): boolean => false
   const relays = security.tls !== undefined && mayRelay !== undefined
@@ -160,6 +163,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         },
         relay: { homesOf: (peer) => peers.homes(peer), ...(relays && { allows }) },
         idle: { afterMs: IDLE_MS, mayClose: (peer) => mayClose(peer) },
+        refusalOf: (peer, channel) => olderPeers.refusalOf(peer, channel),
         hostChanged: () => advertised.renew(),
         dialFailed: (peer, error) => failedDials.send({ peer, error }),
         advisor,
@@ -192,7 +196,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   }
   /** Whether a peer could open a new session. One that may be unable to keeps the session that it has. */
   const canComeBack = (peer: NodeId): boolean =>
-    homes.own.length === 0 ? doubt() === undefined : !homes.own.includes(peer) && homes.gossip?.usesHomes(peer) === true
+    homes.own.length === 0 ? doubt() === undefined : !homes.own.includes(peer) && homes.gossip?.isKnown(peer) === true
   const mayClose = (peer: NodeId): boolean =>
     isMember(peer) && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && canComeBack(peer) && !isNeeded(peer)
   const clocks = own(watchClocks({ transport, greetings, clock, logger }))
@@ -205,6 +209,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     links,
     advisor,
     greetings,
+    olderPeers,
     advertised,
     homes,
     relays,

@@ -164,8 +164,7 @@ class Reading {
     if (places.length === 0 && !this.#isSpec && !isKnown(this.#workload) && !hasLog)
       throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `no node of the fleet runs ${this.#workload}, or has a log of it`)
     for (const { id, state } of view.nodes()) if (state !== 'alive' && !this.#positions.has(id)) this.#miss(id, 'it is gone')
-    for (const { node } of places)
-      if (!this.#nodes().includes(node)) this.#miss(node, view.isAlive(node) ? 'its older version keeps none' : 'it is gone')
+    for (const { node } of places) if (!this.#nodes().includes(node)) this.#miss(node, 'it is gone')
     return lines
   }
 
@@ -248,7 +247,7 @@ class Reading {
 
   #nodes(): readonly NodeId[] {
     const { self, view } = this.#parts
-    return [...new Set([self, ...view.alive().filter((node) => view.supports(node, 'logs'))])]
+    return [...new Set([self, ...view.alive()])]
   }
 }
 

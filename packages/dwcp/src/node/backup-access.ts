@@ -6,7 +6,6 @@ import { type DurableSettings, DwcpError, type Grant, type WorkloadId } from '@d
 import type { CheckpointSummary } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import type { BackupAccess, CheckpointReport } from '../extensions/backup-types.js'
-import type { Feature } from '../fleet/features.js'
 import { machineBackups } from '../kinds/machines/backups.js'
 import type { Original } from '../kinds/programs/calls/effect-runner.js'
 import type { Secrets } from '../kinds/programs/settings/secrets.js'
@@ -26,13 +25,11 @@ export function backupAccess(
   { secrets, state }: { readonly secrets: Secrets; readonly state: SystemState },
 ): BackupAccess {
   const { dataDirectory, id, membership, tls } = context.options
-  const reachableGrant = async (workload: WorkloadId, feature: Feature, signal?: AbortSignal): Promise<Grant | undefined> => {
+  const reachableGrant = async (workload: WorkloadId, signal?: AbortSignal): Promise<Grant | undefined> => {
     const grant = await unlessAborted(signal, ownership.current(workload))
     if (grant === undefined || grant.ended !== undefined) return undefined
     const { owner } = grant
     if (owner !== id && !fleet.view.isAlive(owner)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${owner} does not answer`)
-    if (!fleet.view.supports(owner, feature))
-      throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
     return grant
   }
   return {
@@ -44,17 +41,17 @@ export function backupAccess(
     async copy(workload, sink, signal, { isForFile } = {}) {
       checkString('workload', workload)
       checkFunction('sink', sink)
-      const grant = await reachableGrant(workload, 'checkpoints', signal)
+      const grant = await reachableGrant(workload, signal)
       return grant !== undefined && fleet.checkpoints.fetch(grant.owner, workload, sink, { signal, isForFile })
     },
-    replaceableOn: async (workload) => (await reachableGrant(workload, 'restores-in-place'))?.owner,
+    replaceableOn: async (workload) => (await reachableGrant(workload))?.owner,
     async replace(workload, checkpoint, signal) {
-      const grant = await reachableGrant(workload, 'restores-in-place', signal)
+      const grant = await reachableGrant(workload, signal)
       if (grant !== undefined) await fleet.restores.send(grant, checkpoint, signal)
       return grant !== undefined
     },
     async abandonCopy(workload, signal) {
-      const grant = await reachableGrant(workload, 'restores-in-place', signal)
+      const grant = await reachableGrant(workload, signal)
       if (grant !== undefined) await fleet.restores.abandonCopy(grant, signal)
     },
     prepareForPrograms: async (signal) =>

@@ -2,11 +2,7 @@ import { checkBytes, checkObject, checkString } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import type { FleetOrderOptions, NodeFleet } from '../fleet/fleet-types.js'
 import { uploadImage } from '../kinds/image-upgrade.js'
-import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import type { NodeOperations } from './operation-types.js'
-
-/** An owner of an older version answers without a status. */
-const withStatus = (answer: WorkloadStatus): WorkloadStatus => ({ ...answer, status: deriveStatus(answer) })
 
 /** The typed face of the operations that are forwarded to the owner of a workload. The audit log names `user` as their caller. */
 export function fleetOrders(
@@ -23,10 +19,10 @@ export function fleetOrders(
   }
   return {
     migrate: (workload, to, options = {}) => order('fleet-migrate', workload, options, { to }),
-    revive: (workload, options = {}) => order<WorkloadStatus>('revive', workload, options).then(withStatus),
+    revive: (workload, options = {}) => order('revive', workload, options),
     async upgrade(workload, module, options = {}) {
       checkBytes('module', module)
-      return withStatus(await order<WorkloadStatus>('upgrade', workload, options, { module: Buffer.from(module).toString('base64') }))
+      return order('upgrade', workload, options, { module: Buffer.from(module).toString('base64') })
     },
     async upgradeImage(workload, image, options = {}) {
       const digest = await uploadImage(image, (args) => operations.call('image.upload', args, { signal: options.signal, user }))

@@ -15,20 +15,14 @@ export async function describeHost(drivers: readonly HostingDriver[]): Promise<F
   return told.length === 0 ? undefined : Object.fromEntries(told)
 }
 
-/**
- * The traits of the other nodes that may get a machine one day, so also of those that are down or draining now. They are empty only for a
- * node of 3.1.0.
- */
+/** The traits of the other nodes that may get a machine one day, so also of those that are down or draining now. */
 export async function possibleHosts(view: FleetView, needs: Needs): Promise<readonly HostTraits[]> {
-  const mayGet = ({ domain, id, isSelf, kinds, labels }: FleetMember): boolean =>
+  const mayGet = ({ domain, isSelf, kinds, labels }: FleetMember): boolean =>
     !isSelf &&
-    view.supports(id, 'machine-images') &&
     whyUnable(kinds, needs) === undefined &&
     whyForbidden({ labels, isUntrusted: domain === 'untrusted' }, { ...needs, domain: 'trusted' }) === undefined
-  const isAwaited = ({ id, state, traits }: FleetMember): boolean =>
-    traits === undefined && state === 'alive' && view.supports(id, 'image-options')
+  const isAwaited = ({ state, traits }: FleetMember): boolean => traits === undefined && state === 'alive'
   await view.until(() => !view.nodes().filter(mayGet).some(isAwaited), TRAITS_WAIT_MS)
-  const traitsOf = ({ id, traits }: FleetMember): HostTraits =>
-    traits?.[kindOrDefault(needs.kind)] ?? (view.supports(id, 'image-options') ? { heard: 'no' } : {})
+  const traitsOf = ({ traits }: FleetMember): HostTraits => traits?.[kindOrDefault(needs.kind)] ?? { heard: 'no' }
   return view.nodes().filter(mayGet).map(traitsOf)
 }

@@ -198,14 +198,12 @@ export class Mover {
 
   /** Refuses a node that may not get the workload's state. */
   async #requireTarget(workload: WorkloadId, target: NodeId): Promise<void> {
-    const { group, network, reputation, room, table, view } = this.#parts
+    const { group, network, reputation, room } = this.#parts
     requireMove(workload, this.#self, target)
     group?.requireMember(target)
-    if (table.isDurable(workload)) this.#parts.scheduler.requireDurable(workload, room.needsOf(workload).kind, target)
+    network.olderPeers.require(target)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
     this.#parts.scheduler.requireImages(workload, target, this.#parts.disks.local.records().find(({ id }) => id === workload)?.fields)
-    if (table.find(workload)?.network && view.isAlive(target) && !view.supports(target, 'machine-ports'))
-      throw noRoom(workload, { [target]: 'it is too old to run machines with "ports"' })
     this.#parts.scheduler.requireBridge(workload, target, room.needsOf(workload).bridge)
     await this.#parts.scheduler.requireAllowed(workload, target)
     network.links.use(target, 'state')
@@ -218,7 +216,7 @@ export class Mover {
     const uses = this.#parts.table.programs.usesOf(workload)
     const needs = room.needsOf(workload)
     if (asksFirst || uses.length > 0 || !isDeepStrictEqual(needs, NO_NEEDS)) {
-      // Only a node's greeting tells whether it understands the question.
+      // A node of another fleet would refuse the question, and only its greeting tells that.
       const { fleet, greetings } = network
       const isKnown = (): boolean => view.isMember(target) || greetings.fleets.has(target)
       if (!isKnown()) greetings.dial(target)
@@ -253,7 +251,7 @@ export class Mover {
     await onTarget?.(target)
     closing.throwIfAborted()
     return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
-      if (trace !== undefined && view.isAlive(target) && view.supports(target, 'traces'))
+      if (trace !== undefined && view.isAlive(target))
         await calls.call(target, { kind: 'trace', workload: workload.id, trace }, options.signal).catch(() => undefined)
       return migrator
         .migrate(workload, target, {

@@ -115,7 +115,7 @@ export function openFleet(
       }
       const trouble = has('warnings') && { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(options.id, runtime) }
       if (trouble && (trouble.warnings.length > 0 || trouble.unloaded)) records.set('warnings', trouble)
-      if (has('links', 'nodes')) for (const entry of linkRecords(network, has('links'))) records.set(...entry)
+      if (has('links')) for (const entry of linkRecords(network)) records.set(...entry)
       if (has('links-relayed', 'links-unreachable')) for (const entry of reach.records()) records.set(...entry)
       if (has('disks')) for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
       if (has('snapshots')) for (const held of snapshots.records()) records.set(`snapshots/${held.workload}`, { snapshots: held })
@@ -128,7 +128,9 @@ export function openFleet(
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
   const maxModuleBytes = kinds.require().maxImageBytes ?? 0
   const isGone = (node: NodeId): boolean => !network.isConnected(node) && view.named(node).some((one) => one.state === 'gone')
-  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone }))
+  const calls = own(
+    new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone, requirePeer: (peer) => network.olderPeers.require(peer) }),
+  )
   const news = new DirectNews({ ...viewParts, self: options.id, group, view, early, calls })
   const publisher = own(new Publisher({ ...viewParts, activity, view, direct: news, logger, isMigrating: () => migrator.isBusy() }))
   activity.isWorking = () => migrator.isBusy() || table.names().some((id) => table.find(id)?.sleep === undefined)
@@ -226,6 +228,7 @@ export function openFleet(
   )
   local.doubtOf = (workload) => doubtOf({ disks, durable: runtime.durable, options }, workload)
   own(context.warnings.add(watchRefusals(network)))
+  own(context.warnings.add(() => network.olderPeers.problems((peer) => network.isConnected(peer))))
   own(context.warnings.add(() => doorProblems(doors())))
   own(context.warnings.add(() => guestProblems().map((problem) => ({ kind: 'network', ...problem }))))
 
@@ -308,7 +311,6 @@ export function metadataOf({ diskWatch, flags, group, kinds, network: { homes, r
     kinds: kinds.names,
     ...roles,
     flags: obeyed,
-    holds: true,
     level: FEATURE_LEVEL,
     ...ownBuild(),
     relays,

@@ -15,7 +15,7 @@ import {
   oneOf,
   refuseUnknown,
 } from '@dwcp/base'
-import { type Clock, DwcpError, type Logger, silentLogger } from '@dwcp/interface'
+import { type Clock, type Logger, silentLogger } from '@dwcp/interface'
 import { decodeLogLine } from '@dwcp/program/wire'
 import { HeldImages } from '../kinds/held-images.js'
 import type { MachineHooks } from '../kinds/machines/driver.js'
@@ -98,7 +98,7 @@ export function prepareProgramParts(
       // A member may keep a copy, and any live node may get a workload with its log.
       hasOlderPeers = () =>
         [...view.alive(), ...(group ? membersOf(group.group) : [])].some(
-          (node) => node !== self && view.metadata(node) !== undefined && !view.supports(node, 'clock-steps'),
+          (node) => node !== self && view.knows(node) && !view.supports(node, 'clock-steps'),
         )
       own(table.programs.attend((program) => opened.attend(program)))
       changes.follow((change) => change.kind === 'workload' && opened.review(change.workload))
@@ -180,14 +180,10 @@ export function envAndLogs(operations: NodeOperations, { env, logs, secrets: sto
 export async function runWithEnv(
   what: Runnable,
   { env, ...options }: RunOptions,
-  node: Pick<DwcpNode, 'env'> &
-    Pick<FleetParts, 'view'> & { readonly run: (what: Runnable, options: RunOptions) => Promise<StartedWorkload> },
+  node: Pick<DwcpNode, 'env'> & { readonly run: (what: Runnable, options: RunOptions) => Promise<StartedWorkload> },
 ): Promise<StartedWorkload> {
   checkEnv('settings', env ?? {})
   if (!env || Object.keys(env).length === 0) return node.run(what, options)
-  const { on = '' } = options
-  if (node.view.isAlive(on) && !node.view.supports(on, 'env'))
-    throw new DwcpError('ERR_CORE_OLDER_NODE', `${on} has an older version, which would ignore "env": upgrade it. Nothing was done`)
   const module = types.isAnyArrayBuffer(what) ? new Uint8Array(what) : types.isUint8Array(what) ? what : undefined
   const given =
     isRecord(what) && 'kind' in what && what['isImage'] === true

@@ -206,7 +206,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkRunOptions(options)
       refuseUnknownOfRun(given, options)
       const what = asRunnable(given)
-      if (options.env) return runWithEnv(what, options, { env, run: start, view })
+      if (options.env) return runWithEnv(what, options, { env, run: start })
       return isMachineSpec(what)
         ? runMachine({ self: id, rules: context.rules, view, run: start, call, requireKept }, what, options)
         : start(what, options)

@@ -1,5 +1,5 @@
 import { isRecord } from '@dwcp/base'
-import { type Address, DwcpError, isDwcpError, type NodeId, olderMessages, type WorkloadId } from '@dwcp/interface'
+import { type Address, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { usesV3 } from '../flags/flags.js'
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
@@ -10,11 +10,11 @@ import type { Launch } from '../fleet/launches.js'
 import { whyNoBridge } from '../fleet/node-filter.js'
 import { noRoom } from '../fleet/room.js'
 import { whyNoLink } from '../fleet/why-unreachable.js'
-import { featureOfDurable, featureOfOptions, isInline, isOfImage, kindInWords } from '../kinds/kind-names.js'
+import { hasFurtherImages } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
-import { LACKS_INLINE, LACKS_OPTIONS, whyCannotRun } from '../scheduling/why-cannot-run.js'
+import { LACKS_OPTIONS, whyCannotRun } from '../scheduling/why-cannot-run.js'
 import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
@@ -27,7 +27,13 @@ interface SchedulerParts
 }
 
 /** After these errors it is certain that a node has not taken the workload, so the next best one may. */
-const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_REFUSED']
+const REFUSALS: readonly unknown[] = [
+  'ERR_CORE_NO_ROOM',
+  'ERR_CORE_DENIED',
+  'ERR_CORE_NO_MEMBER',
+  'ERR_CORE_OLDER_NODE',
+  'ERR_MIGRATION_REFUSED',
+]
 
 /** Decides which nodes may have a workload or a copy of it, and which of them is the best. */
 export class Scheduler {
@@ -110,9 +116,9 @@ export class Scheduler {
   /** Why a node could not run a durable workload of this one from its copy. */
   whyCannotRun(workload: WorkloadId, node: NodeId): string | undefined {
     const { durable, room, table, view } = this.#parts
-    const { fields, stoppedBy } = table.find(workload) ?? {}
+    const { fields } = table.find(workload) ?? {}
     const { bridge, kind } = room.needsOf(workload)
-    const why = whyCannotRun(view.metadata(node), { fields, kind, program: durable.current?.program(workload), stoppedBy })
+    const why = whyCannotRun(view.metadata(node), { fields, kind, program: durable.current?.program(workload) })
     return why ?? (bridge && whyNoBridge(view.member(node), bridge))
   }
 
@@ -129,11 +135,6 @@ export class Scheduler {
     return rules.whyNotOn(workload, node)
   }
 
-  #lacksOptions(node: NodeId, fields: Launch['fields'] | undefined): boolean {
-    const feature = featureOfOptions(fields)
-    return feature !== undefined && !this.#parts.view.supports(node, feature)
-  }
-
   /** @throws `ERR_CORE_NO_ROOM` if the group's rules keep the workload off the node. */
   requireAllowed(workload: WorkloadId, node: NodeId, signal?: AbortSignal): Promise<void> {
     return requireAllowed(this.#parts, workload, node, signal)
@@ -148,24 +149,14 @@ export class Scheduler {
   /** @throws `ERR_CORE_NO_ROOM` if the node is too old for the image that these fields of a spec start. */
   requireImages(workload: WorkloadId, node: NodeId, fields: Launch['fields'] = {}): void {
     const { view } = this.#parts
-    if (isInline(fields) && view.isAlive(node) && !view.supports(node, 'inline-machines')) throw noRoom(workload, { [node]: LACKS_INLINE })
-    if (!view.isAlive(node)) return
-    if (isOfImage(fields) && !view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
-    if (this.#lacksOptions(node, fields)) throw noRoom(workload, { [node]: LACKS_OPTIONS })
+    if (hasFurtherImages(fields) && view.isAlive(node) && !view.supports(node, 'disk-images'))
+      throw noRoom(workload, { [node]: LACKS_OPTIONS })
   }
 
   /** @throws `ERR_CORE_NO_ROOM` if the node is known not to offer the bridge. */
   requireBridge(workload: WorkloadId, node: NodeId, bridge: string | undefined): void {
     const why = bridge && whyNoBridge(this.#parts.view.member(node), bridge)
     if (why !== undefined) throw noRoom(workload, { [node]: why })
-  }
-
-  /** @throws `ERR_CORE_NO_ROOM` if the node is known to have a version that cannot run a durable workload of that kind. */
-  requireDurable(workload: WorkloadId, kind: string | undefined, node: NodeId): void {
-    const { view } = this.#parts
-    const feature = featureOfDurable(kind)
-    if (feature !== undefined && view.isMember(node) && !view.supports(node, feature))
-      throw noRoom(workload, { [node]: `its version has no durable ${kindInWords(kind ?? '')}s` })
   }
 
   /** Asks a node whether it can take a workload. Nothing has been sent to it yet, so its silence counts as a refusal. */
@@ -198,5 +189,5 @@ export class Scheduler {
 /** The reason of a refusal, without the words with which {@link noRoom} has introduced it. */
 const reasonIn = ({ details: { refused }, message }: DwcpError, node: NodeId): string => {
   const why = isRecord(refused) ? refused[node] : undefined
-  return typeof why === 'string' ? why : olderMessages.whyNoRoom(message, node)
+  return typeof why === 'string' ? why : message
 }

@@ -42,7 +42,7 @@ import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
 import { requireSameNode } from './directory-owner.js'
 import { refuseUnknownOfNode } from './known-options.js'
-import { shareMemberAddresses } from './member-addresses.js'
+import { useMemberLinks } from './member-links.js'
 import { createNode } from './node.js'
 import { checkNodeOptions, settledOptions } from './node-arguments.js'
 import { fleetNameOf, metadataOf, openFleet } from './node-fleet.js'
@@ -200,7 +200,7 @@ async function openParts(
   const formerContacts = chooseFormerContacts(addresses.formerNodes)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(recoveries.exchange(group.group, transport))
-  if (group) own(shareMemberAddresses(group.group, network, { clock, logger }))
+  if (group) own(useMemberLinks(group.group, network, { clock, logger }))
 
   const shares = { activity, flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
   const jobs = new JobBook({ self: id, clock, logger, isUntrusted: (peer) => peer !== id && domains.isUntrusted(peer) })

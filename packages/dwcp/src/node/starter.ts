@@ -228,14 +228,13 @@ export class Starter {
     const { workload, needs } = launch
     this.#parts.scheduler.requireImages(workload, node, launch.fields)
     this.#parts.scheduler.requireBridge(workload, node, bridgeAskedIn(launch.fields))
-    if (launch.durable !== undefined) this.#parts.scheduler.requireDurable(workload, needs.kind, node)
     await this.#parts.scheduler.ask(node, { kind: 'expect', workload, needs }, signal)
     const call = (request: RunRequest): Promise<unknown> =>
       calls.call(node, request, signal).catch((error: unknown) => {
         if (signal?.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER')) setBounded(this.#inDoubt, workload, node)
         throw error
       })
-    const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: !view.supports(node, 'images'), signal }, call))
+    const epoch = v.parse(Epoch, await launches.send(launch, { to: node, signal }, call))
     await this.#parts.scheduler.awaitNews(workload, node)
     const address = network.peers.lookup(node)[0]
     const published = view.holders(workload).find((one) => one.node === node)

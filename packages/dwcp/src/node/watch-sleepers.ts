@@ -64,7 +64,6 @@ export function watchSleepers(
     if (owner === undefined || owner === transport.self || (view.isAlive(owner) && published?.durable?.isAsleep !== true)) return
     told.workloads.add(workload)
     for (const node of keepers)
-      if (node !== owner && node !== transport.self && view.supports(node, 'resting-replicas'))
-        transport.send(node, CHANNEL, Buffer.from(workload), { class: 'sync' })
+      if (node !== owner && node !== transport.self) transport.send(node, CHANNEL, Buffer.from(workload), { class: 'sync' })
   }
 }

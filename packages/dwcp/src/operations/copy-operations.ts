@@ -247,7 +247,6 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
   const unanswered = new Map<NodeId, string>()
   const ask = async (node: NodeId): Promise<void> => {
     if (node !== self.id && !fleet.view.isMember(node)) return void unanswered.set(node, 'it does not answer')
-    if (node !== self.id && !fleet.view.supports(node, 'copy-checks')) return void unanswered.set(node, 'it runs an older version')
     for (let after: string | undefined = ''; after !== undefined;) {
       const page: readonly CopyStatus[] = (await pageOn(node, workload, after, context)).copies
       for (const copy of page)

@@ -162,9 +162,7 @@ async function askForCopies(
       for (const finding of await verifyOn(node, workload, [], context))
         if (finding.outcome === 'bad') held.get(finding.node)?.delete(workload)
   return (node, workload) => {
-    if (!nodes.has(node) || !members.includes(node)) return false
-    // An older version cannot say what it has.
-    if (!(held.get(node)?.has(workload) ?? !view.supports(node, 'recovery'))) return false
+    if (!nodes.has(node) || !members.includes(node) || !held.get(node)?.has(workload)) return false
     const { bridge, durable, kind } = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)[0] ?? {}
     if (durable === undefined) return true
     return (whyCannotRun(view.metadata(node), { ...durable, kind }) ?? whyNoBridge(view.member(node), bridge?.name)) === undefined

@@ -100,8 +100,8 @@ async function passOn(node: NodeId, request: FleetRequest, context: OperationCon
   if (view.member(node) === undefined) throw scheduler.unknownNode(node)
   requireRaft(node, context)
   const isPreparation = 'prepare' in request && request.prepare
-  if (!view.supports(node, isPreparation ? 'prepared-drains' : 'followed-calls')) {
-    const message = `the older version of ${node} takes no "${isPreparation ? 'prepare' : request.kind}" from other nodes: upgrade it, or run the command there`
+  if (isPreparation && !view.supports(node, 'prepared-drains')) {
+    const message = `the older version of ${node} takes no "prepare" from other nodes: upgrade it, or run the command there`
     throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node } })
   }
   const result = await there(node, request)

@@ -38,7 +38,7 @@ export const FIGURE_OPERATIONS: Operations = {
       recentCalls: Count,
       points: v.pipe(v.array(Point), v.maxLength(POINTS_MAX)),
     }),
-    forwarding: { feature: 'figures', request: async ({ workload }) => ({ kind: 'figures', workload }) },
+    forwarding: { request: async ({ workload }) => ({ kind: 'figures', workload }) },
     async handle({ workload }, { context: { clock, counter }, node, runtime: { table } }) {
       const local = table.findLoaded(workload)
       if (local === undefined)

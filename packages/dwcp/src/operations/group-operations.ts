@@ -152,7 +152,7 @@ export async function changeMembers(
   const { add, learn, remove } = changes
   const { leader, protocol, role } = node.group.status()
   if (role === 'leader' || protocol === 'pbft') await waitForLinks([...add, ...learn], context)
-  else if (leader !== undefined && fleet.view.supports(leader, 'recovery')) {
+  else if (leader !== undefined) {
     await fleet.calls.call(leader, { kind: 'reconfigure', ...changes }, signal)
     // The caller's next command should find the change here. A member that was removed hears no more of the group.
     if (!remove.includes(node.id)) await unlessAborted(signal, node.ownership.grants())

@@ -124,13 +124,13 @@ export async function surveyMembers(
   // A member that has just come to the next epoch knows its leader before it knows the members.
   const { leader = node.id } = node.group.status()
   const others = [...new Set([...membersOf(node.group), leader])].filter((id) => id !== node.id && !except.includes(id))
-  const isAsked = (id: NodeId): boolean => network.isConnected(id) && fleet.view.supports(id, 'recovery')
+  const isAsked = (id: NodeId): boolean => network.isConnected(id) && fleet.view.knows(id)
   if (connects) {
     for (const id of others) network.greetings.dial(id)
     await fleet.view.until(() => others.every(isAsked), CONNECT_MS)
   }
   await linkLive(others, context)
-  await fleet.view.until(() => others.every((id) => !network.isConnected(id) || fleet.view.metadata(id) !== undefined), GOSSIP_MS)
+  await fleet.view.until(() => others.every((id) => !network.isConnected(id) || fleet.view.knows(id)), GOSSIP_MS)
   const ask = async (id: NodeId): Promise<readonly Holdings[]> => {
     const answer = v.safeParse(HoldingsSchema, await fleet.calls.call(id, { kind: 'holdings' }, signal).catch(() => undefined))
     return answer.success && answer.output.id === id ? [answer.output] : []
@@ -217,14 +217,14 @@ export function unseenBy(survivors: readonly Holdings[], fates: readonly Fate[],
   return { workloads: atRisk.map(({ id }) => id), ...(Number.isFinite(ageMs) && { sinceMs: context.clock.nowMs() - ageMs }) }
 }
 
-/** Tells a member that its copies may lack the answers of the `lost` nodes. One of a former version gives no new seeds anyway. */
+/** Tells a member that its copies may lack the answers of the `lost` nodes. */
 export async function doubtCopiesOn(
   member: NodeId,
   { lost, workloads }: { readonly lost: readonly NodeId[]; readonly workloads: readonly WorkloadId[] },
   { fleet, node, runtime, signal }: OperationContext,
 ): Promise<void> {
   if (member === node.id) await (runtime.durable.current && doubtCopies(runtime.durable.current, workloads, lost))
-  else if (fleet.view.supports(member, 'doubted-copies')) await fleet.calls.call(member, { kind: 'doubt-copies', lost, workloads }, signal)
+  else await fleet.calls.call(member, { kind: 'doubt-copies', lost, workloads }, signal)
 }
 
 /** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */

@@ -14,7 +14,7 @@ import { Amount, Base64, Count, Described, EnvValues, Flag, NoResult, Status, Te
 import { MOVE_JOB, move } from './jobs/move.js'
 import { lastCopyOf, lostOf } from './last-copies.js'
 
-/** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
+/** With `epoch`, the order holds only for the workload as it was then. */
 const Subject = { workload: Text, epoch: v.optional(Count) }
 const Upgrade = v.object({
   ...Subject,
@@ -97,7 +97,7 @@ export const OWNER_OPERATIONS: Operations = {
         const order = {
           kind: 'upgrade',
           workload,
-          ...(args.isDeclared && view.supports(owner, 'declared-upgrades') && { isDeclared: true }),
+          ...(args.isDeclared && { isDeclared: true }),
         } as const
         const isAble = view.supports(owner, 'set-ups-of-sleepers')
         if (digest === undefined) {

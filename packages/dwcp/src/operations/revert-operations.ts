@@ -12,7 +12,7 @@ export const REVERT_OPERATIONS: Operations = {
     ...DEPLOY,
     args: v.object({ workload: Text, epoch: v.optional(Count) }),
     result: Status,
-    forwarding: { feature: 'revert', request: async ({ workload }) => ({ kind: 'revert', workload }) },
+    forwarding: { request: async ({ workload }) => ({ kind: 'revert', workload }) },
     preview: ({ workload }, context) => (runsImage(workload, context) ? previewImageRevert : previewProgramRevert)(workload, context),
     handle: ({ workload }, context) => (runsImage(workload, context) ? revertImage : revertProgram)(workload, context),
   }),

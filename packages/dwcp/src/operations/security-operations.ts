@@ -57,7 +57,6 @@ export const SECURITY_OPERATIONS: Operations = {
       const ask = async (id: string): Promise<v.InferOutput<typeof Security>> => {
         if (id === node.id) return securityOf(context)
         if (!fleet.view.isAlive(id)) throw new Error('it does not answer')
-        if (!fleet.view.supports(id, 'security-reports')) throw new Error('it has an older version')
         return v.parse(Security, await fleet.calls.call(id, { kind: 'security' }, signal))
       }
       // A node that was drained, or was taken out of the group, is not missed.

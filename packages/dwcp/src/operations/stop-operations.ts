@@ -36,7 +36,6 @@ export const STOP_OPERATIONS: Operations = {
     newArguments: ['isDeclared', 'allow'],
     result: v.object({ ...Reached, outcome: v.picklist(['shut down', 'plug pulled', 'was off', 'stopped', 'was stopped']) }),
     forwarding: {
-      feature: 'disks',
       isForOff: true,
       needsNoOwner: (workload, context) => countedBy(workload, context) !== undefined || isOffWithItsHost(workload, context),
       request: async ({ workload, timeoutMs }) => ({ kind: 'stop', workload, timeoutMs }),
@@ -74,7 +73,6 @@ export const STOP_OPERATIONS: Operations = {
     newArguments: ['isDeclared'],
     result: v.object({ ...Reached, outcome: v.picklist(['started', 'was running']) }),
     forwarding: {
-      feature: 'stopped-programs',
       needsNoOwner: (workload, context) => countedBy(workload, context) !== undefined || isIdleName(workload, context),
       request: async ({ workload }) => ({ kind: 'start', workload }),
       isPublished: (_result, { fleet, workload }) => fleet.view.holders(workload).every(({ durable }) => durable?.stoppedBy === undefined),
@@ -157,7 +155,6 @@ async function setStopped(
     const next = decide(now)
     wasStopped = now !== undefined
     if (next !== now) requireSettled(workload, context)
-    if (next !== undefined && !wasStopped) requireNewerKeepers(workload, context)
     return next
   })
   const done = new AbortController()
@@ -182,13 +179,4 @@ async function failWhenHeldUp(workload: WorkloadId, { context, runtime }: Operat
 function requireSettled(workload: WorkloadId, { runtime: { migrator, table } }: OperationContext): void {
   const { state, status } = table.status(workload)
   if (migrator.phase(workload) !== undefined || state === 'settling') throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, status)
-}
-
-/** An older keeper would refuse the checkpoint, which would cost its copy. */
-function requireNewerKeepers(workload: WorkloadId, { fleet: { view }, node, runtime }: OperationContext): void {
-  const keepers = runtime.ownership.known(workload)?.keepers ?? []
-  const older = keepers.find((one) => one !== node.id && view.isAlive(one) && !view.supports(one, 'stopped-programs'))
-  if (older === undefined) return
-  const message = `${older} keeps a copy of ${workload}, and its older version cannot keep a stopped program: upgrade it. Nothing was done`
-  throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: older, workload } })
 }

@@ -10,9 +10,8 @@ const WITH_CRYPTO = { program: 'sha-256:00;abi=5;source=00' }
 
 test.each([
   [node(FEATURE_LEVEL), WITH_CRYPTO, undefined],
-  [node(7), WITH_CRYPTO, 'it is too old for a class that uses crypto.subtle'],
-  [node(7), { program: 'sha-256:00;abi=4;source=00' }, undefined],
-  [node(7), { stoppedBy: 'order' }, 'it is too old for a stopped program'],
+  [node(49), WITH_CRYPTO, 'it is too old for a class that uses crypto.subtle'],
+  [node(49), { program: 'sha-256:00;abi=4;source=00' }, undefined],
   [node(FEATURE_LEVEL), { kind: 'qemu' }, 'it runs no workloads of the kind qemu'],
   [undefined, WITH_CRYPTO, undefined],
 ])('a copy counts only on a node that can run it (%#)', (metadata, workload, why) => expect(whyCannotRun(metadata, workload)).toBe(why))

@@ -16,14 +16,14 @@ test('calls and results have the bytes that the wire format names, and are read 
 
   const results: Result[] = [
     { kind: 'answer', sequence: 1, payload: Uint8Array.of(9) },
-    { kind: 'refused', sequence: 2, code: 'E', message: 'm', newest: 0 },
+    { kind: 'refused', sequence: 2, code: 'E', message: 'm' },
     { kind: 'returned', sequence: 3 },
     { kind: 'interrupted', sequence: 4 },
-    { kind: 'ownLane', sequence: 5 },
+    { kind: 'held', sequence: 5 },
   ]
   const batch = beginResults('w')
   for (const result of results) writeResult(batch, result)
-  expect(hex(batch.view())).toBe('0001770100010902010145016d01030204030504')
+  expect(hex(batch.view())).toBe('0001770100010902010145016d00030204030505')
   expect(readResults(batch.finish())).toEqual({ workload: 'w', results })
 })
 

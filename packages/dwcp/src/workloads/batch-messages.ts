@@ -7,11 +7,10 @@ import type { Call, Calls, Result, Results } from './batch-types.js'
 
 export const CALLS_CHANNEL = 'workload/calls'
 export const RESULTS_CHANNEL = 'workload/results'
-/** The lane of a request that is sent under the client's own name, which is the only one that nodes of former versions can be asked for. */
-export const OWN_LANE = 0
 export const MAX_NAME_LENGTH = 256
 
-const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', 'ownLane', 'held'] as const
+/** The kinds by their numbers on the wire, of which 4 is no longer sent. */
+const RESULT_KINDS = ['answer', 'refused', 'returned', 'interrupted', undefined, 'held'] as const
 const FLAGS = { repeated: 1, tenant: 2, traceparent: 4, named: 8 } as const
 /** The first byte of a message that is no part of a longer one. */
 const WHOLE = 0
@@ -85,10 +84,8 @@ export function beginResults(workload: WorkloadId): ByteWriter {
 export function writeResult(to: ByteWriter, result: Result): void {
   to.varint(result.sequence).u8(RESULT_KINDS.indexOf(result.kind))
   if (result.kind === 'answer') to.varint(result.payload.length).raw(result.payload)
-  else if (result.kind === 'refused')
-    to.text(result.code)
-      .text(result.message)
-      .varint((result.newest ?? -1) + 1)
+  // 3.4.0 reads a number after the message.
+  else if (result.kind === 'refused') to.text(result.code).text(result.message).varint(0)
 }
 
 /** The payloads are views of the message. @throws RangeError */
@@ -109,8 +106,8 @@ export function readResults(message: Uint8Array): Results {
     else if (kind === 'refused') {
       const code = readText(from, 64)
       const text = readText(from, 4096)
-      const newest = from.varint() - 1
-      results.push({ sequence, kind, code, message: text, newest: newest < 0 ? undefined : newest })
+      from.varint()
+      results.push({ sequence, kind, code, message: text })
     } else results.push({ sequence, kind })
   }
   return { workload, results, mark }

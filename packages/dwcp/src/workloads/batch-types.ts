@@ -23,7 +23,7 @@ export interface Call extends RequestLabels {
   /** Grows with each request of the client. The result repeats it. */
   readonly sequence: number
   readonly lane: number
-  /** On a lane, the sequence of the request that must begin before this one, or 0. On `OWN_LANE`, the sequence under that name. */
+  /** The sequence of the request that must begin before this one, or 0. */
   readonly order: number
   /** Whether a node may have taken this request before. */
   readonly isRepeated: boolean
@@ -51,8 +51,6 @@ export interface Results {
 export interface Refusal {
   readonly code: string
   readonly message: string
-  /** With `ERR_WORKLOAD_STALE_REQUEST`, the highest sequence that the workload knows of this client. */
-  readonly newest?: number | undefined
 }
 
 export type Result = { readonly sequence: number } & Outcome
@@ -60,7 +58,7 @@ export type Result = { readonly sequence: number } & Outcome
 export type Outcome =
   | { readonly kind: 'answer'; readonly payload: Uint8Array }
   | ({ readonly kind: 'refused' } & Refusal)
-  /** All three ask for the request again. It was not taken, may have been taken, or is only taken on `OWN_LANE`. */
-  | { readonly kind: 'returned' | 'interrupted' | 'ownLane' }
+  /** Both ask for the request again. It was not taken, or may have been taken. */
+  | { readonly kind: 'returned' | 'interrupted' }
   /** The program has put the request aside. Its result is still to come. */
   | { readonly kind: 'held' }

@@ -2,15 +2,13 @@ import { channel } from 'node:diagnostics_channel'
 import { messageOf } from '@dwcp/base'
 import { isDwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
 import { laneName } from '@dwcp/migration/host'
-import { namedLaneOwner, OWN_LANE } from './batch-messages.js'
+import { namedLaneOwner } from './batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from './batch-stream.js'
 import type { Call, Calls, Outcome, Refusal, RequestLabels } from './batch-types.js'
 import type { Caller } from './caller.js'
 import { type Answering, HeldCalls, type Waiter } from './held-calls.js'
 import type { NodeCounter } from './node-counts.js'
-import { traitsOf } from './owned-programs.js'
 import type { ProgramErrors } from './program-errors.js'
-import { encodeMessage, MAX_SINGLE_BYTES, type WorkloadRequestMessage } from './request-messages.js'
 import { handOver } from './shard-count.js'
 import type { Whereabouts } from './whereabouts.js'
 
@@ -39,8 +37,6 @@ const requests = channel('dwcp:request')
 export class RequestHandler {
   readonly #parts: RequestHandlerParts
   readonly #whereabouts: Whereabouts
-  /** The single requests that wait for an answer. Their clients repeat them, and one answer does for all repetitions. */
-  readonly #open = new WeakMap<Caller, Set<string>>()
   readonly #held = new HeldCalls()
 
   constructor(parts: RequestHandlerParts, whereabouts: Whereabouts) {
@@ -48,8 +44,7 @@ export class RequestHandler {
     this.#whereabouts = whereabouts
   }
 
-  /** Handles a batch. @param needsOwnLane - Whether new requests must come under the client's own name. */
-  take(caller: Caller, batch: Calls, needsOwnLane: () => boolean): void {
+  take(caller: Caller, batch: Calls): void {
     const { workload, calls } = batch
     const refusal = this.refusalOf(caller)
     if (refusal !== undefined) {
@@ -59,30 +54,15 @@ export class RequestHandler {
     const local = this.#parts.find(workload)
     // The state of a workload that is on its way has its last answers to this client. The requests are handled as soon as it runs.
     const arriving = local === undefined ? this.#whereabouts.arrival(workload) : undefined
-    if (arriving !== undefined) return void arriving.then(() => this.take(caller, batch, needsOwnLane))
-    // A former version refuses a module with later imports, and a request that is held on the own lane would block all others.
-    const isOwnLaneOnly = local !== undefined && needsOwnLane() && !traitsOf(local).hasLaterImports
+    if (arriving !== undefined) return void arriving.then(() => this.take(caller, batch))
     const owner = caller.laneOwner(batch.instance)
     for (const call of calls) {
       const { sequence } = call
       if (local === undefined)
         caller.addResult(workload, { kind: 'returned', sequence }, () => void this.#whereabouts.sendOn(caller, workload, sequence))
       else if (caller.stream.backlogBytes > MAX_BACKLOG_BYTES) caller.addResult(workload, { kind: 'returned', sequence })
-      else if (isOwnLaneOnly && call.lane !== OWN_LANE && !call.isRepeated && !call.named)
-        caller.addResult(workload, { kind: 'ownLane', sequence })
       else void this.#carryOut(caller, { workload, local, owner }, call)
     }
-  }
-
-  /** Handles a request of a client of a former version. */
-  async takeSingle(caller: Caller, ask: WorkloadRequestMessage): Promise<void> {
-    const open = this.#open.get(caller) ?? new Set()
-    this.#open.set(caller, open)
-    const key = `${ask.sequence} ${ask.workload}`
-    if (open.has(key)) return
-    open.add(key)
-    await this.#answerSingle(caller, ask)
-    open.delete(key)
   }
 
   /** Why this client is not served, if it is not. */
@@ -100,13 +80,11 @@ export class RequestHandler {
     { workload, local, owner }: { readonly workload: WorkloadId; readonly local: Answering; readonly owner: string },
     { sequence, lane, order, isRepeated, payload, tenant, traceparent, named }: Call,
   ): Promise<void> {
-    const client = lane === OWN_LANE ? caller.peer.nodeId : laneName(named ? namedLaneOwner(named.name) : owner, lane)
+    const client = laneName(named ? namedLaneOwner(named.name) : owner, lane)
     const request =
-      lane === OWN_LANE
-        ? { client, sequence: order, isRepeated, payload }
-        : order > 0
-          ? { client, sequence: named?.sequence ?? sequence, isRepeated, payload, after: order }
-          : { client, sequence: named?.sequence ?? sequence, isRepeated, payload }
+      order > 0
+        ? { client, sequence: named?.sequence ?? sequence, isRepeated, payload, after: order }
+        : { client, sequence: named?.sequence ?? sequence, isRepeated, payload }
     const earlier = this.#held.waitersOf(local, client, request.sequence)
     if (earlier !== undefined) {
       earlier.push({ caller, sequence })
@@ -126,7 +104,7 @@ export class RequestHandler {
       const answer = await handOver(local, request, { onHeld })
       counter.endRequest(begun, answer.length > MAX_PAYLOAD_BYTES, errors.note(workload, local, answer), answer)
       if (answer.length <= MAX_PAYLOAD_BYTES) tell(waiters, workload, { kind: 'answer', payload: answer })
-      else tell(waiters, workload, { kind: 'refused', ...tooLong(answer, MAX_PAYLOAD_BYTES, 'a client') })
+      else tell(waiters, workload, { kind: 'refused', ...tooLong(answer) })
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return tell(waiters, workload, { kind: 'returned' })
       if (hasStopped(error)) return this.#interrupt(waiters, workload, local)
@@ -146,37 +124,6 @@ export class RequestHandler {
       })
     }
   }
-
-  async #answerSingle(caller: Caller, ask: WorkloadRequestMessage): Promise<void> {
-    const { workload, sequence, payload } = ask
-    const refuse = ({ code, message }: Refusal): void => caller.reply({ kind: 'refused', workload, sequence, code, message })
-    const refusal = this.refusalOf(caller)
-    if (refusal !== undefined) return refuse(refusal)
-    const local = this.#parts.find(workload)
-    if (local === undefined) {
-      const arriving = this.#whereabouts.arrival(workload)
-      if (arriving === undefined) return void this.#whereabouts.sendOn(caller, workload, sequence)
-      await arriving
-      return this.#answerSingle(caller, ask)
-    }
-    publish({ workload, caller: caller.peer, lengthBytes: payload.length })
-    const { counter, errors } = this.#parts
-    const begun = counter.beginRequest(local, payload)
-    try {
-      const answer = await handOver(local, { client: caller.peer.nodeId, sequence, payload })
-      const reply = { kind: 'answer', workload, sequence, payload: answer } as const
-      const excessBytes = answer.length < MAX_SINGLE_BYTES / 2 ? 0 : encodeMessage(reply).length - MAX_SINGLE_BYTES
-      counter.endRequest(begun, excessBytes > 0, errors.note(workload, local, answer), answer)
-      if (excessBytes <= 0) caller.reply(reply)
-      else refuse(tooLong(answer, answer.length - excessBytes, 'a client of a former version'))
-    } catch (error) {
-      if (hasStopped(error) || isDwcpError(error, 'ERR_CORE_STOPPED')) counter.meters.withdraw(begun)
-      if (isDwcpError(error, 'ERR_WORKLOAD_MOVED') && this.#parts.find(workload) !== local) return this.#answerSingle(caller, ask)
-      if (hasStopped(error)) return this.#whereabouts.letWait(caller, workload, sequence)
-      if (!isDwcpError(error, 'ERR_CORE_STOPPED')) counter.endRequest(begun, true)
-      refuse(refusalFor(error))
-    }
-  }
 }
 
 function tell(waiters: readonly Waiter[], workload: WorkloadId, outcome: Outcome): void {
@@ -191,12 +138,10 @@ const hasStopped = (error: unknown): boolean => isDwcpError(error, 'ERR_WORKLOAD
 
 function refusalFor(error: unknown): Refusal {
   const message = messageOf(error).slice(0, 4096)
-  if (!isDwcpError(error)) return { code: 'ERR_WORKLOAD_FAILED', message }
-  const { newest } = error.details
-  return { code: error.code, message, newest: typeof newest === 'number' ? newest : undefined }
+  return { code: isDwcpError(error) ? error.code : 'ERR_WORKLOAD_FAILED', message }
 }
 
-function tooLong({ length }: Uint8Array, maxBytes: number, whom: string): Refusal {
-  const message = `the request was carried out, but its answer has ${length} bytes and ${whom} takes ${maxBytes}; keep maxReplyBytes below that`
+function tooLong({ length }: Uint8Array): Refusal {
+  const message = `the request was carried out, but its answer has ${length} bytes and a client takes ${MAX_PAYLOAD_BYTES}; keep maxReplyBytes below that`
   return { code: 'ERR_WORKLOAD_LIMIT', message }
 }

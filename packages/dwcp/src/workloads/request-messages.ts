@@ -1,40 +1,24 @@
-import { isUint8Array } from 'node:util/types'
-import { DEFAULT_LIMITS } from '@dwcp/amst/sessions'
 import type { Address, NodeId, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { type MessageParser, messageParser, Name } from '../links/message-parser.js'
 
-/** The channel on which clients ask where workloads are. Clients and nodes of former versions send requests on it too, one at a time. */
+/** The channel on which clients ask where workloads are. */
 export const WORKLOAD_CHANNEL = 'workload'
-/** The longest message on that channel. */
-export const MAX_SINGLE_BYTES: number = DEFAULT_LIMITS.messageBytes
 
 interface Subject {
   readonly workload: WorkloadId
   readonly sequence: number
 }
 
-/** A request to a workload. The sender is the client, so that no peer can ask in another's name. */
-export interface WorkloadRequestMessage extends Subject {
-  readonly kind: 'ask'
-  readonly payload: Uint8Array
-}
-
-/**
- * Asks a node that does not know where a workload is whether it has ended. Nodes of former versions do not answer this, and clients of
- * those versions do not ask it.
- */
+/** Asks a node that does not know where a workload is whether it has ended. */
 export interface FateQuestion extends Subject {
   readonly kind: 'fate'
   /** The reply repeats this number. A reply from before the workload's last known move is ignored. */
   readonly round: number
 }
 
-/**
- * Asks where to look for a workload if this node stops answering. Only the owner of a durable workload replies. Nodes of former versions
- * ignore the question.
- */
+/** Asks where to look for a workload if this node stops answering. Only the owner of a durable workload replies. */
 interface StandbyQuestion {
   readonly kind: 'standbys'
   readonly workload: WorkloadId
@@ -44,7 +28,7 @@ export interface StandbyReply extends StandbyQuestion {
   readonly nodes: readonly NodePlace[]
 }
 
-/** Asks where other nodes of the cluster listen. The node replies now, and after each change. Nodes of former versions ignore it. */
+/** Asks where other nodes of the cluster listen. The node replies now, and after each change. */
 interface ContactsQuestion {
   readonly kind: 'contacts'
 }
@@ -59,7 +43,7 @@ export interface NodePlace {
   readonly address: Address
 }
 
-/** Comes before each reply that names a node with homes. Clients of former versions ignore it. */
+/** Comes before each reply that names a node with homes. */
 export interface HomesNotice {
   readonly kind: 'homes'
   readonly node: NodeId
@@ -67,18 +51,18 @@ export interface HomesNotice {
 }
 
 /** All that a node sends to a client on {@link WORKLOAD_CHANNEL}. */
-export type NodeReply = WorkloadReply | StandbyReply | ContactsReply | HomesNotice
+export type NodeReply = LocationReply | StandbyReply | ContactsReply | HomesNotice
 
 /** The most nodes in a {@link StandbyReply}. One that is alive is enough, since it names the owner. */
 export const MAX_STANDBYS = 8
 
-/** Asks whether a node runs a workload. Only nodes that take batches are asked this. */
+/** Asks whether a node runs a workload. */
 interface LocateQuestion {
   readonly kind: 'locate'
   readonly workload: WorkloadId
 }
 
-type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion | ContactsQuestion | LocateQuestion
+type Question = FateQuestion | StandbyQuestion | ContactsQuestion | LocateQuestion
 
 /** What a node knows of a workload that nobody runs: it has ended, it was lost with its process or its last copy, or nothing is known of it. */
 export interface Fate {
@@ -87,12 +71,6 @@ export interface Fate {
   /** Whether a group has agreed on this, or only one node says it. */
   readonly isAgreed: boolean
 }
-
-export type WorkloadReply = SingleResult | LocationReply
-
-export type SingleResult =
-  | (Subject & { readonly kind: 'answer'; readonly payload: Uint8Array })
-  | (Subject & { readonly kind: 'refused'; readonly code: string; readonly message: string })
 
 export type LocationReply =
   | { readonly kind: 'here'; readonly workload: WorkloadId; readonly epoch: number }
@@ -107,7 +85,6 @@ export type LocationReply =
   | (Subject & { readonly kind: 'fate'; readonly round: number } & Fate)
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
-const Bytes = v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)
 const Text = v.pipe(v.string(), v.maxLength(4096))
 const subject = { workload: Name, sequence: Count }
 export const AddressSchema: v.GenericSchema<Address> = v.strictObject({
@@ -118,7 +95,6 @@ const Places = v.pipe(v.array(v.strictObject({ name: Name, address: AddressSchem
 
 export const parseQuestion: MessageParser<Question> = messageParser(
   v.variant('kind', [
-    v.strictObject({ kind: v.literal('ask'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('fate'), ...subject, round: Count }),
     v.strictObject({ kind: v.literal('standbys'), workload: Name }),
     v.strictObject({ kind: v.literal('contacts') }),
@@ -127,12 +103,10 @@ export const parseQuestion: MessageParser<Question> = messageParser(
 )
 export const parseReply: MessageParser<NodeReply> = messageParser(
   v.variant('kind', [
-    v.strictObject({ kind: v.literal('answer'), ...subject, payload: Bytes }),
     v.strictObject({ kind: v.literal('here'), workload: Name, epoch: Count }),
     v.strictObject({ kind: v.literal('moved'), workload: Name, owner: Name, epoch: Count, address: v.exactOptional(AddressSchema) }),
     v.strictObject({ kind: v.literal('wait'), ...subject, toward: v.exactOptional(Name), address: v.exactOptional(AddressSchema) }),
     v.strictObject({ kind: v.literal('unknown'), ...subject }),
-    v.strictObject({ kind: v.literal('refused'), ...subject, code: v.pipe(v.string(), v.maxLength(64)), message: Text }),
     v.strictObject({
       kind: v.literal('fate'),
       ...subject,

@@ -1,7 +1,6 @@
 import type { AmstTransport, Session } from '@dwcp/amst'
 import { asError } from '@dwcp/base'
 import type { Clock, NodeId, Principal, WorkloadId } from '@dwcp/interface'
-import { CLIENT_SERVICE } from '../links/link-monitor.js'
 import { refuseObjects } from '../links/refuse-objects.js'
 import { CALLS_CHANNEL, readCalls } from './batch-messages.js'
 import { Caller, type CallerLink } from './caller.js'
@@ -34,28 +33,20 @@ interface RequestServerParts extends RequestHandlerParts, Omit<WhereaboutsParts,
 }
 
 export function openRequestServer(parts: RequestServerParts): RequestServer {
-  const { transport, clock, markOf, migratingTo, onReply, ownership } = parts
+  const { transport, clock, markOf, onReply } = parts
   const whereabouts = new Whereabouts(transport.self, parts)
   const handler = new RequestHandler(parts, whereabouts)
   const closing = new AbortController()
-  /** Clients of former versions, and other nodes. */
+  /** The other nodes that ask as clients. */
   const peers = new Map<NodeId, Caller>()
-  const sessionsByName = new Map<NodeId, number>()
-  /** The connected peers that take no batches. */
-  const formerPeers = new Set<NodeId>()
-
-  /** Whether the workload may get to a node that can only be asked for requests under the client's own name. */
-  const mayReachFormerNode = (workload: WorkloadId): boolean =>
-    formerPeers.size > 0 &&
-    [migratingTo(workload) ?? '', ...(ownership.known(workload)?.keepers ?? [])].some((node) => formerPeers.has(node))
 
   /** @throws RangeError */
-  const takeCalls = (caller: Caller, bytes: Uint8Array, canUseOwnLane: () => boolean): void => {
+  const takeCalls = (caller: Caller, bytes: Uint8Array): void => {
     const message = caller.stream.receive(bytes)
     if (message === undefined || closing.signal.aborted) return
     const batch = readCalls(message)
     if (batch.mark !== undefined && handler.refusalOf(caller) === undefined) parts.showMark(batch.workload, batch.mark)
-    handler.take(caller, batch, () => mayReachFormerNode(batch.workload) && canUseOwnLane())
+    handler.take(caller, batch)
   }
 
   /** @returns false if the message is no question. */
@@ -67,11 +58,9 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
       return true
     }
     const { kind, workload } = question
-    // A client of a former version asks by repeating its request.
-    if ((kind === 'locate' || kind === 'ask') && handler.refusalOf(caller) === undefined) parts.onSought?.(workload)
-    if (kind === 'ask') void handler.takeSingle(caller, question)
-    else if (handler.refusalOf(caller) !== undefined) return true
-    else if (kind === 'standbys') void whereabouts.follow(caller, workload)
+    if (handler.refusalOf(caller) !== undefined) return true
+    if (kind === 'locate') parts.onSought?.(workload)
+    if (kind === 'standbys') void whereabouts.follow(caller, workload)
     else if (kind === 'locate') void whereabouts.locate(caller, workload, 0)
     else
       whereabouts.fateOf(workload).then(
@@ -94,18 +83,13 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
   }
 
   const watchPeers = async (): Promise<void> => {
-    for await (const { kind, peer } of transport.peers({ signal: closing.signal })) {
-      if (kind === 'path') continue
-      const stats = transport.sessionStats(peer.nodeId)
-      if (stats !== undefined && !stats.services?.includes(CLIENT_SERVICE)) formerPeers.add(peer.nodeId)
-      else formerPeers.delete(peer.nodeId)
-      if (stats === undefined) peers.delete(peer.nodeId)
-    }
+    for await (const { kind, peer } of transport.peers({ signal: closing.signal }))
+      if (kind !== 'path' && transport.carrier(peer.nodeId) === undefined) peers.delete(peer.nodeId)
   }
   void watchPeers()
 
   const receivers = [
-    transport.receive(CALLS_CHANNEL, (from, bytes) => takeCalls(callerFor(from), bytes, () => true)),
+    transport.receive(CALLS_CHANNEL, (from, bytes) => takeCalls(callerFor(from), bytes)),
     transport.receive(WORKLOAD_CHANNEL, (from, bytes) => {
       if (!takeQuestion(callerFor(from), bytes)) onReply(from.nodeId, bytes)
     }),
@@ -115,19 +99,10 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
       const { peer } = session
       let isOpen = true
       const caller = new Caller({ peer, send: (channel, message) => session.notify(channel, message), isOpen: () => isOpen }, clock, markOf)
-      const count = (change: number): void => {
-        const sessions = (sessionsByName.get(peer.nodeId) ?? 0) + change
-        if (sessions > 0) sessionsByName.set(peer.nodeId, sessions)
-        else sessionsByName.delete(peer.nodeId)
-      }
-      // Without TLS a client can take the name of a lane, and clients that share a name would get each other's answers under it.
-      const canUseOwnLane = (): boolean =>
-        peer.keyId !== undefined && sessionsByName.get(peer.nodeId) === 1 && peer.nodeId !== transport.self
-      count(1)
       session.handle(WORKLOAD_CHANNEL, async (bytes) => void takeQuestion(caller, bytes))
       session.handle(CALLS_CHANNEL, async (bytes) => {
         try {
-          takeCalls(caller, bytes, canUseOwnLane)
+          takeCalls(caller, bytes)
         } catch (error) {
           session.destroy(asError(error))
         }
@@ -136,13 +111,12 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
       void refuseObjects(session)
       void session.closed.then(() => {
         isOpen = false
-        count(-1)
         return whereabouts.forget(caller)
       })
     },
     serveOwn(link) {
       const caller = new Caller({ ...link, isOwn: true }, clock, markOf)
-      return (channel, bytes) => (channel === CALLS_CHANNEL ? takeCalls(caller, bytes, () => true) : void takeQuestion(caller, bytes))
+      return (channel, bytes) => (channel === CALLS_CHANNEL ? takeCalls(caller, bytes) : void takeQuestion(caller, bytes))
     },
     notifyContacts: () => whereabouts.notifyContacts(),
     notifyMoved: (workload) => whereabouts.notifyMoved(workload),

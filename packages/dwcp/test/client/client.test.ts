@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createTransport } from '@dwcp/amst'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
@@ -16,8 +15,6 @@ import {
   startNode,
   type WorkloadClient,
 } from '../../src/index.ts'
-import { createPeerList } from '../../src/links/peer-directory.ts'
-import { encodeMessage, parseReply, WORKLOAD_CHANNEL } from '../../src/workloads/request-messages.ts'
 import { createCluster } from '../cluster.ts'
 import { NodeFleet } from '../node-fleet.ts'
 
@@ -128,15 +125,6 @@ test('a client that starts again under its name is not shut out when its clock w
     const { payload } = await user.request('w', kv.cas(`key ${days}`, undefined, Uint8Array.of(1)))
     expect([kv.decode(payload).status, await count(user, 'w')]).toEqual(['done', days])
   }
-})
-
-test('a client of the former version hears only what it understands', async () => {
-  const a = await node('a')
-  const former = await createTransport({ self: 'former', directory: createPeerList({ a: a.address }), plaintext: true })
-  onTestFinished(() => former.close())
-  const reply = new Promise((resolve) => former.receive(WORKLOAD_CHANNEL, (_from, bytes) => resolve(parseReply(bytes))))
-  former.send('a', WORKLOAD_CHANNEL, encodeMessage({ kind: 'ask', workload: 'none', sequence: 1, payload: new Uint8Array(0) }))
-  expect(await reply).toEqual({ kind: 'unknown', workload: 'none', sequence: 1 })
 })
 
 test('many clients that come at once are all answered', async () => {

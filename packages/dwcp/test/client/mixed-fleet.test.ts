@@ -75,17 +75,7 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 })
 
-const FEATURES: readonly Feature[] = [
-  'forwarded-orders',
-  'holds',
-  'levels',
-  'awaited-shards',
-  'copy-checks',
-  'ordered-upgrades',
-  'declared-images',
-  'settings-of-sleepers',
-  'named-modules',
-]
+const FEATURES: readonly Feature[] = ['prepared-drains', 'jobs', 'disk-images']
 
 test.runIf(RELEASED)('a node says what a node of the last release supports', { timeout: 180_000 }, async () => {
   const stage = openStage()
@@ -93,5 +83,5 @@ test.runIf(RELEASED)('a node says what a node of the last release supports', { t
   await stage.node('old', { join: [today.address] }, await loadReleased())
   await vi.waitUntil(() => today.fleet.nodes().filter(({ capacity }) => capacity).length === 2, PATIENCE)
   const featuresOf = (id: string): readonly Feature[] => FEATURES.filter((feature) => today.fleet.supports(id, feature))
-  expect([featuresOf('old'), featuresOf('today')]).toEqual([FEATURES, FEATURES])
+  expect([featuresOf('old'), featuresOf('today')]).toEqual([[], FEATURES])
 })

@@ -18,7 +18,6 @@ const verify = (store: DurableStore, id: string, depth: CopyCheck['depth']) =>
   store.verify?.(id, {
     depth,
     isOrdered: true,
-    canAsk: () => true,
     round: {},
     pace: async () => undefined,
     signal: new AbortController().signal,

@@ -1,8 +1,9 @@
 import { availableParallelism } from 'node:os'
-import { MEMBERSHIP_CHANNEL } from '@dwcp/acp/swim'
+import { startMembership } from '@dwcp/acp/swim'
 import { createTransport } from '@dwcp/amst'
 import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
+import { decode, encode } from '@msgpack/msgpack'
 import { describe, expect, test, vi } from 'vitest'
 import { connectClient, type FleetChange, type FleetMember, formatAddress, type NodeOptions } from '../../src/index.ts'
 import { chooseHost } from '../../src/links/advertised-address.ts'
@@ -65,22 +66,38 @@ describe('membership', () => {
     expect([states(a), states(other)]).toEqual(['a alive, b alive', 'other alive'])
   })
 
-  test('a node without gossip is listed by all, and is sent no gossip', async () => {
-    const [a, b] = await new TestNodes().three()
+  test('a node that is older than 3.4.0 is refused with the way through that version, until it is upgraded', async () => {
+    const nodes = new TestNodes()
+    const a = await nodes.start('a')
     await using old = await createTransport({
       self: 'old',
       plaintext: true,
       listen: { host: '127.0.0.1' },
       directory: createPeerList({ a: a.address }),
     })
-    const heard: string[] = []
-    for (const channel of [MEMBERSHIP_CHANNEL, 'ass.sync', 'fleet-calls']) old.receive(channel, () => heard.push(channel))
-    old.send('a', 'address', Buffer.from(`127.0.0.1:${old.address?.port}`))
-    await eventually(() => expect(b.fleet.nodes()[3]).toMatchObject({ id: 'old', state: 'alive', gossips: false, address: old.address }))
-    await expect(a.run(module, { on: 'old' })).rejects.toThrow('its version does not report its room')
-    await old.close()
-    await eventually(() => expect(states(b)).toContain('old gone'))
-    expect(heard).toEqual([])
+    const room = { cpuMilli: 1000, memoryBytes: 2 ** 30 }
+    const roles = { isDraining: false, isInGroup: false, hasJoined: true }
+    const metadataOf = (level: number, version: string) => encode({ capacity: room, free: room, labels: {}, ...roles, level, version })
+    const address = `127.0.0.1:${old.address?.port}`
+    await using gossip = startMembership(old, { fleet: 'dwcp', address, metadata: metadataOf(45, '3.3.0') })
+    gossip.join('a')
+    old.send('a', 'fleet', Buffer.from('dwcp'))
+    old.send('a', 'address', Buffer.from(address))
+    const way = 'old runs 3.3.0, and this version works only with nodes of 3.4.0 and later. Upgrade all nodes to 3.4.0 first'
+    await eventually(() => expect(nodes.warnings).toContainEqual(expect.stringContaining(way)))
+    const refusal = { code: 'ERR_CORE_OLDER_NODE', message: expect.stringContaining(way) }
+    await a.run(module, { id: 'w' })
+    await expect(a.migrate('w', 'old')).rejects.toMatchObject(refusal)
+    await expect(a.run(module, { on: 'old' })).rejects.toMatchObject(refusal)
+    await expect(old.sendObject('a', 'images', new Uint8Array(1), { class: 'migration' })).rejects.toThrow(way)
+
+    const answers: string[] = []
+    old.receive('fleet-calls', (_from, bytes) => answers.push(Object(decode(bytes)).id))
+    const ask = (id: string) => old.send('a', 'fleet-calls', encode({ kind: 'poll', id }))
+    ask('before')
+    gossip.update({ metadata: metadataOf(49, '3.4.0') })
+    await eventually(() => expect(ask('after') && answers).toContain('after'))
+    expect(answers).not.toContain('before')
   })
 
   test('options that cannot work are refused at the start', async () => {

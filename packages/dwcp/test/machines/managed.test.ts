@@ -55,7 +55,7 @@ test('a client hears what a start has ignored or cannot do, and never that a pau
   onTestFinished(() => warn.mockRestore())
   const a = await openSite('a')
   const b = await openSite('b', { node: { join: [a.node.address] } })
-  await expect.poll(() => a.node.fleet.supports('b', 'followed-calls'), { timeout: 30_000 }).toBe(true)
+  await expect.poll(() => a.node.fleet.supports('b', 'jobs'), { timeout: 30_000 }).toBe(true)
   const fleet = manage(a.node)
   const atB = manage(b.node)
   const small = { diskImage: new Uint8Array(1 << 20), memory: '16MiB' }

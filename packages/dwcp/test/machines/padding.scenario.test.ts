@@ -12,7 +12,7 @@ import { host, openSite, type Site } from './tiny-machines.ts'
 
 const KIB = 16 << 10
 const MOVE = { downtimeMs: 10_000 }
-const asReleased = ({ qemu: _version, ...traits }: HostTraits): HostTraits => traits
+const withoutVersion = ({ qemu: _version, ...traits }: HostTraits): HostTraits => traits
 
 async function create(site: Site, options: object = {}, memory = `${KIB}KiB`): Promise<void> {
   const path = join(site.definitions, 'os.raw')
@@ -33,13 +33,13 @@ async function joining(first: Site, id: string, traits?: (own: HostTraits) => Ho
 }
 
 describe.skipIf(host.problem !== undefined || Number.parseInt(host.version ?? '', 10) < 9)('the padding', { timeout: 60_000 }, () => {
-  test('is kept for a released node and through a move, and is lost at the first boot after that node is upgraded', async () => {
-    let isReleased = true
+  test('is kept for a node whose QEMU is not known and through a move, and is lost at the first boot after it is known', async () => {
+    let isUnknown = true
     const a = await openSite('a')
-    const b = await joining(a, 'b', (own) => (isReleased ? asReleased(own) : own))
+    const b = await joining(a, 'b', (own) => (isUnknown ? withoutVersion(own) : own))
     await create(a)
     expect(await kibOn(a)).toBe(KIB + 8)
-    isReleased = false
+    isUnknown = false
     await b.restart()
     await expect
       .poll(() => a.node.fleet.nodes().every(({ state, traits }) => state === 'alive' && traits?.['qemu']?.['qemu']), SOON)
@@ -60,7 +60,7 @@ describe.skipIf(host.problem !== undefined || Number.parseInt(host.version ?? ''
 
   test.skipIf(freemem() < 14 * 2 ** 30)('keeps a large machine from moving, and the refusal names the machine and the remedy', async () => {
     const a = await openSite('a')
-    await joining(a, 'b', asReleased)
+    await joining(a, 'b', withoutVersion)
     await create(a, {}, '13GiB')
     await expect(a.node.migrate('vm', 'b', MOVE)).rejects.toThrow(/the machine vm cannot move: .*stop and start it/)
   })

@@ -21,7 +21,7 @@ test('a class does not move to a node that lacks a host for which it waits', { t
   const a = await stage.node('a', { allowFetch: ['127.0.0.1'] })
   const b = await stage.node('b', { join: [a.address] })
   const c = await stage.node('c', { join: [a.address], allowFetch: ['127.0.0.1'] })
-  await expect.poll(() => [b, c].every(({ id }) => a.fleet.supports(id, 'effect-checks')), { timeout: 60_000 }).toBe(true)
+  await expect.poll(() => [b, c].every(({ id }) => a.fleet.supports(id, 'jobs')), { timeout: 60_000 }).toBe(true)
   await a.run(module, { id: 'payer' })
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   await a.programs.call({ workload: 'payer' }, 'pay', [`${origin}/pay`])

@@ -5,7 +5,6 @@ import {
   isDwcpError,
   type NodeId,
   type ObjectProgress,
-  olderMessages,
   type StandbyHold,
   type StateCodec,
   type Workload,
@@ -239,10 +238,7 @@ export class OutgoingMigration {
     } catch (error) {
       if (question.question === 'standby' && isRefusal(error, 'ERR_MIGRATION_PROTOCOL'))
         throw new DwcpError('ERR_MIGRATION_REFUSED', `${this.to} has a version that cannot prepare a move: upgrade it`, { cause: error })
-      // A version without durable workloads gives this code for every requirement that it does not know, and names it only in its message.
-      if (!isRefusal(error, 'ERR_MIGRATION_UNSUPPORTED') || !olderMessages.lacksDurable(error.message)) throw error
-      const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
-      throw new DwcpError('ERR_MIGRATION_REFUSED', message, { cause: error, details: error.details })
+      throw error
     }
   }
 

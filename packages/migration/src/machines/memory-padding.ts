@@ -30,7 +30,7 @@ export function obstaclesInMemory(definition: MachineDefinition, hasFile: boolea
   if (isAligned(definition) || definition.memory <= MAX_UNALIGNED_BYTES) return []
   const remedy = hasFile
     ? `give it such a "memory" in ${definition.file}, and stop and start it`
-    : 'stop and start it once no node runs 3.3.0 or earlier, or emulates with a QEMU before 9.0'
+    : 'stop and start it once no node emulates with a QEMU before 9.0'
   const why = 'its memory is above 12 GiB and no multiple of 256 KiB, so QEMU would freeze it for many seconds'
   return [`${why} (${remedy}; or move it while it is off)`]
 }
@@ -39,8 +39,8 @@ export function obstaclesInMemory(definition: MachineDefinition, hasFile: boolea
 export const corruptsAligned = (accelerator: string, version: string): boolean => accelerator === 'tcg' && isBefore(version, '9.0')
 
 /**
- * Whether a guest that boots with this accelerator must keep the padding for another host. Nodes of 3.3.0 and earlier expect it, and do
- * not name their QEMU. A guest that is emulated stays so, also on a host with KVM.
+ * Whether a guest that boots with this accelerator must keep the padding for another host. One that has not named its QEMU yet
+ * may need it. A guest that is emulated stays so, also on a host with KVM.
  */
 export function needsPadding({ kvm, problem, qemu }: HostTraits, accelerator: string): boolean {
   return problem === undefined && (qemu === undefined || corruptsAligned(kvm === undefined ? 'tcg' : accelerator, qemu))

@@ -14,8 +14,6 @@ export interface KeepersOptions {
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   /** Whether the link to a node is fast enough for whole copies to go through lanes. @defaultValue none is */
   readonly usesPipe?: (node: NodeId) => boolean
-  /** Whether a node takes a checkpoint that only names its module. @defaultValue none does */
-  readonly findsModules?: (node: NodeId) => boolean
   /** Makes the owners replace each copy on this node, also the one that stays behind when a workload moves away. */
   readonly keepsNoCopies?: boolean
   /** Whether a node may neither keep nor take over a workload. A copy that it has is moved. @defaultValue each may */
@@ -61,8 +59,6 @@ export interface KeepersOptions {
   ) => Promise<unknown>
   /** What takes the place of the heartbeats of sleeping workloads, together with {@link Keepers.called}. @defaultValue they go on */
   readonly membership?: {
-    /** Whether another node has this option too. */
-    canRest(node: NodeId): boolean
     isGone(node: NodeId): boolean
     /** For how long a node has failed its probes, whether or not that has led to a verdict. It is 0 for one that answers. */
     doubtedMs?(node: NodeId): number

@@ -8,7 +8,7 @@ import { lanesOf } from './copy-lanes.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
 import type { StateDisk } from './state-disk.js'
 
-type LinkOptions = Pick<KeepersContext, 'clock' | 'findsModules' | 'heartbeats' | 'logger' | 'tickSoon' | 'time' | 'transport' | 'usesPipe'>
+type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'tickSoon' | 'time' | 'transport' | 'usesPipe'>
 
 /** Longer appends travel as objects, which have flow control and need not be repeated. */
 const MESSAGE_BYTES = 64 * 1024
@@ -67,9 +67,7 @@ export class RemoteDisk implements StateDisk {
     return this.#phase
   }
 
-  get findsModules(): boolean {
-    return this.#options.findsModules?.(this.#to) === true
-  }
+  readonly findsModules = true
 
   get isCaughtUp(): boolean {
     return this.#phase === 'current' || this.#phase === 'resting'

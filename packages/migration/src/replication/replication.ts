@@ -203,7 +203,7 @@ export class Replication {
     // If one candidate after the other is late, their hosts are busy, and each attempt makes them busier. So each gets twice as long.
     const doublings = standing === 'candidate' && link.phase === 'opening' ? this.#silentCandidates : 0
     const limit = { silenceMs, graceMs: hasGrace ? GRACE_MS : Math.min(silenceMs * (2 ** doublings - 1), GRACE_MS) }
-    const mayRest = wakesInMs !== undefined && standing === 'confirmed' && membership?.canRest(node) === true && !membership.isGone(node)
+    const mayRest = wakesInMs !== undefined && standing === 'confirmed' && membership?.isGone(node) === false
     link.tick(limit, mayRest ? wakesInMs : undefined)
   }
 

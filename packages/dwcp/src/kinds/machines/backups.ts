@@ -24,10 +24,7 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
     list: () => disks.newest().flatMap(({ id, kind, node, sizeBytes }) => (kind === MACHINE_KIND ? [{ id, node, sizeBytes }] : [])),
     async copy(workload, { isForFile, node, signal, since }, sink) {
       if (node !== self && !view.isAlive(node)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${node} does not answer`)
-      return (
-        (node === self || view.supports(node, 'archives')) &&
-        checkpoints.fetch(node, workload, sink, { signal, isForFile, archive: withoutUndefined({ since }) })
-      )
+      return checkpoints.fetch(node, workload, sink, { signal, isForFile, archive: withoutUndefined({ since }) })
     },
     inspect: inspectArchive,
     rehearse: rehearseArchives,

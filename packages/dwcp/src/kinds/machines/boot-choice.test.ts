@@ -33,7 +33,6 @@ const factsOf = (all: readonly NodeDisks[], { silent = '', ...more }: Around = {
   isInGroup: true,
   hasDisks: true,
   hadDisks: false,
-  isOlder: () => false,
   ...more,
 })
 
@@ -82,7 +81,6 @@ test.for<[string, NodeDisks[], Around, ...unknown[]]>([
   ['unrelated disks, one of them here', [disks('a'), disks('c', { identity: 'y' })], {}, PLAIN, { ...FORCED, replaces: ['x', 'y'] }],
   ['disks that were given up', [disks('a'), disks('c', { identity: 'y', replaces: ['x'] })], {}, no('elsewhere', 'c')],
   ['a last owner that has said nothing', [], lostOwner, no('last-silent', 'b')],
-  ['the same, of an older version', [], { ...lostOwner, isOlder: () => true }, no('elsewhere', 'b')],
   ['the same, of a machine without disks', [], { ...lostOwner, hasDisks: false }, PLAIN],
   ['disks that are all gone', [], { hadDisks: true }, no('lost')],
 ])('%s', ([, all, around, ...expected]) => {

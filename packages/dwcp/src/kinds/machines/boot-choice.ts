@@ -11,8 +11,6 @@ export interface BootFacts extends KnownDisks {
   readonly hasDisks: boolean
   /** Whether it is known to have had some, which nobody has given up. */
   readonly hadDisks: boolean
-  /** Whether a node is alive, and too old to say what disks it has. */
-  readonly isOlder: (node: NodeId) => boolean
 }
 
 /** Why a machine does not boot, and the node that this is about. */
@@ -40,7 +38,7 @@ function silentHeirOf(home: NodeDisks, { all, answers, grant, isInGroup }: BootF
 
 /** The node on which the machine boots without losing a write. It has none if it is new, and may begin anywhere. */
 export function chooseHome(facts: BootFacts, preferred: NodeId): { readonly node: NodeId | undefined } | BootRefusal {
-  const { all, answers, grant, hadDisks, hasDisks, isOlder, newest } = facts
+  const { all, answers, grant, hadDisks, hasDisks, newest } = facts
   if (differenceOf(facts) !== undefined) return { why: 'differing' }
   const usable = usableOf(facts)
   const [best] = usable
@@ -50,7 +48,7 @@ export function chooseHome(facts: BootFacts, preferred: NodeId): { readonly node
   const fault = home && faultOf(home, facts)
   if (home !== undefined) return fault === undefined ? { node: home.node } : { why: 'bad', node: home.node, fault }
   const last = grant?.owner
-  if (last !== undefined && hasDisks && !answers(last)) return isOlder(last) ? { node: last } : { why: 'last-silent', node: last }
+  if (last !== undefined && hasDisks && !answers(last)) return { why: 'last-silent', node: last }
   if (all.some(({ sizeBytes }) => sizeBytes > 0)) return { why: 'only-copies' }
   return hasDisks && hadDisks ? { why: 'lost' } : { node: undefined }
 }

@@ -2,8 +2,7 @@ import { expect, test } from 'vitest'
 import { withCloudInitWarning } from './cloud-init-warning.js'
 
 const started = { id: 'db', kind: 'qemu', status: 'running', state: 'running', epoch: 1, owner: 'a' } as const
-const warningOf = (spec: Parameters<typeof withCloudInitWarning>[1], isOld = false) =>
-  withCloudInitWarning(started, spec, { supports: () => !isOld }).ignored
+const warningOf = (spec: Parameters<typeof withCloudInitWarning>[1]) => withCloudInitWarning(started, spec).ignored
 
 test.each([
   '',
@@ -18,11 +17,4 @@ test.each([
 
 test.each(['ssh_authorized_keys: []', 'ssh-ed25519 AAAA x', '# cloud-config\nusers: []'])('the user data %j is warned of', (userData) => {
   expect(warningOf({ cloudInit: { userData } })).toContain('cloud-init ignores the user data of db')
-})
-
-test('an older node gives a machine without data no drive', () => {
-  const diskImage = new Uint8Array(1)
-  expect(warningOf({ diskImage }, true)).toContain('a runs an older version')
-  expect(warningOf({ diskImage })).toBeUndefined()
-  expect(warningOf({ diskImage, cloudInit: { userData: '#cloud-config' } }, true)).toBeUndefined()
 })

@@ -155,7 +155,7 @@ export class FleetDisks {
     const alive = view.alive()
     const named = [...heard.map(({ node }) => node), ...[ownership.known(workload)?.owner ?? []].flat()]
     const asked = [...new Set([...named, ...(alive.length <= MAX_ASKED ? alive : [])])].filter(
-      (node) => node !== this.#self && view.isMember(node) && view.supports(node, 'disks'),
+      (node) => node !== this.#self && view.isMember(node),
     )
     const answers = new Map([[this.#self, heard]])
     const ask = async (node: NodeId): Promise<void> => {
@@ -320,10 +320,9 @@ export class FleetDisks {
   }
 
   #factsOf({ hasDisks = false, workload }: Pick<Launch, 'hasDisks' | 'workload'>, known: KnownDisks): BootFacts {
-    const { group, rules, view } = this.#parts
-    const isOlder = (node: NodeId): boolean => view.isAlive(node) && !view.supports(node, 'disks')
+    const { group, rules } = this.#parts
     const hadDisks = rules.marksDisks ? rules.hadDisks(workload) : this.local.marks.has(workload)
-    return { ...known, isInGroup: group !== undefined, hasDisks, hadDisks, isOlder }
+    return { ...known, isInGroup: group !== undefined, hasDisks, hadDisks }
   }
 
   #caseOf(workload: WorkloadId, known: KnownDisks): DiskCase {

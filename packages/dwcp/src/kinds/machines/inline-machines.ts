@@ -37,7 +37,7 @@ export const isMachineSpec = (what: Runnable): what is MachineSpec => isRecord(w
 
 /** Starts a machine with the options that its caller or its spec gives. If it is on, it keeps the caller's for its next start. */
 export async function runMachine(parts: InlineParts, spec: MachineSpec, options: Options): Promise<StartedWorkload> {
-  return withCloudInitWarning(await startOrChange(parts, spec, options), spec, parts.view)
+  return withCloudInitWarning(await startOrChange(parts, spec, options), spec)
 }
 
 async function startOrChange(parts: InlineParts, spec: MachineSpec, options: Options): Promise<StartedWorkload> {

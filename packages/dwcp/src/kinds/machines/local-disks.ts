@@ -205,7 +205,7 @@ export class LocalDisks implements AsyncDisposable {
     const { closing: signal } = this.#parts
     const pace = async (): Promise<void> => signal.throwIfAborted()
     try {
-      await this.verify(workload, { depth: 'files', isOrdered: true, round: {}, pace, canAsk: () => false, signal })
+      await this.verify(workload, { depth: 'files', isOrdered: true, round: {}, pace, signal })
     } catch (cause) {
       signal.throwIfAborted()
       const advice = 'Mend that and try again, or start it with --force-disks'

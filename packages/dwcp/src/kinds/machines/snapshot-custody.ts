@@ -251,7 +251,6 @@ export class SnapshotCustody {
     const { domains, rules } = this.#parts
     const member = this.#fleet?.view.member(to)
     if (member?.state !== 'alive') return `${to} does not answer`
-    if (!this.#fleet?.view.supports(to, 'following-snapshots')) return `${to} runs an older version`
     const node = { ...member, isUntrusted: domains.isUntrusted(to) }
     const why = whyIneligible(node, { kind: MACHINE_KIND, domain: 'trusted' }) ?? rules.whyNotOn(workload, to)
     return why && `${to} may not have them: ${why}`

@@ -31,7 +31,7 @@ const plainCarrier = ({ events }: Operation, context: OperationContext<object>):
   here: (work) => work(context),
   there(node, request) {
     const { emit, fleet, isFollowed, signal } = context
-    return fleet.calls.call(node, request, signal, isFollowed && events && fleet.view.supports(node, 'followed-calls') ? emit : undefined)
+    return fleet.calls.call(node, request, signal, isFollowed && events ? emit : undefined)
   },
 })
 
@@ -59,11 +59,7 @@ export async function forwardOrHandle(
   else {
     const order = withoutExpectations(args)
     const request = await forwarding.request(order, context, owner)
-    if (request.kind !== 'migrate' && !fleet.view.supports(owner, forwarding.feature ?? 'forwarded-orders')) {
-      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or run the command there'}`
-      throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
-    }
-    const added = { ...newArgumentsFor(owner, entry, order, context), ...(await expectationsFor(owner, expected, context)) }
+    const added = { ...newArgumentsFor(entry, order), ...(await expectationsFor(owner, expected, context)) }
     result = await carrier.there(owner, { ...added, ...request, ...withoutUndefined({ epoch }), ...origin })
     if (!v.is(entry.preview !== undefined && isDryRun(args) ? DryRunSchema : entry.result, result))
       throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
@@ -73,13 +69,10 @@ export async function forwardOrHandle(
   return result
 }
 
-/** What a request gains if the call has `newArguments`: those, and the demand that the owner knows them. @throws `ERR_CORE_OLDER_NODE` */
-function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: unknown, { fleet }: OperationContext): object {
+/** What a request gains if the call has `newArguments`: those, and the demand that the owner knows them. */
+function newArgumentsFor({ newArguments = [] }: Operation, args: unknown): object {
   const given = Object.entries(args ?? {}).filter(([name, value]) => newArguments.includes(name) && value !== undefined && value !== false)
-  if (given[0] === undefined) return {}
-  if (fleet.view.supports(owner, 'strict-calls')) return { ...Object.fromEntries(given), isStrict: true }
-  const message = `the workload is on ${owner}, whose older version would ignore "${given[0][0]}": upgrade it. Nothing was done`
-  throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, argument: given[0][0] } })
+  return given.length === 0 ? {} : { ...Object.fromEntries(given), isStrict: true }
 }
 
 /** The node for an order whose name a workload of this node has: this one, unless the order expects a namesake on another. */
@@ -126,11 +119,8 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
   if (known?.status === 'lost') throw unknown('lost', `${workload} is ${LOST_IN_WORDS}`, known)
   if (last === undefined && fate !== undefined) throw unknown('ended', `no node of the fleet runs ${workload} any more: ${fate}`, known)
   if (last === undefined || view.isMember(last)) throw unknown('missing', `no node of the fleet runs ${workload}`, known)
-  const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
-  const status = deriveStatus({ state: 'moved', isOwnerSilent: !isOlder })
-  const message = isOlder
-    ? `no node of the fleet says that it runs ${workload}: it was on ${last}, whose older version takes no commands from other nodes`
-    : `${workload} ${statusInWords(status)}: it was on ${last}, which is gone`
+  const status = deriveStatus({ state: 'moved', isOwnerSilent: true })
+  const message = `${workload} ${statusInWords(status)}: it was on ${last}, which is gone`
   throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last, status, reason: 'unreachable' } })
 }
 

@@ -1,6 +1,5 @@
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { Feature } from '../../fleet/features.js'
 import type { FleetRequest } from '../../fleet/fleet-messages.js'
 import type { JobFacts, JobOutcome, JobRecord } from '../../jobs/job-types.js'
 import type { FleetParts } from '../../node/node-fleet.js'
@@ -66,8 +65,6 @@ export interface Operation<Args = unknown, Result = unknown, Event = object>
   readonly expects?: 'here' | 'by itself'
   /** Present if the owner of the argument `workload` carries it out. */
   readonly forwarding?: {
-    /** What the owner must understand, if that is more than the orders of 3.0.0. */
-    readonly feature?: Feature
     /** Whether it is also for a workload that is off. The node with the newest disks then carries it out. */
     readonly isForOff?: boolean
     /** Whether the node that is asked carries it out itself, since the name has no owner. */

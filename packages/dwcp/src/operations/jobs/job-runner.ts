@@ -118,8 +118,7 @@ export class JobRunner {
       return this.#resultOf(ticket, context)
     }
     const there = async (node: NodeId, request: FleetRequest): Promise<unknown> => {
-      const takesEvents = this.#parts.fleet.view.supports(node, 'followed-calls')
-      if (!this.search.takesJobs(node)) return here(({ emit, signal }) => calls.call(node, request, signal, takesEvents ? emit : undefined))
+      if (!this.search.takesJobs(node)) return here(({ emit, signal }) => calls.call(node, request, signal, emit))
       const { emit, isFollowed, signal } = context
       try {
         await this.search.ask(node, { ...request, job: ticket }, signal, isFollowed ? emit : undefined)

@@ -83,7 +83,7 @@ class Confirmation {
 
   async ofNode(id: NodeId): Promise<Finding<FleetMember>> {
     const heard = this.#heard.nodes.find((one) => one.id === id)
-    if (heard === undefined || heard.isSelf || !heard.gossips) return { record: heard, isSure: true }
+    if (heard === undefined || heard.isSelf) return { record: heard, isSure: true }
     const answer = await this.#ask(id)
     if (answer === 'unfit') return { record: heard, isSure: true }
     if (answer === 'silent') return { record: heard, isSure: heard.state !== 'alive' && (await this.#catchUp()) !== undefined }

@@ -1,7 +1,7 @@
 // Two copies of a disk whose history is not known are compared by the hashes of their blocks.
 
 import { isUint8Array } from 'node:util/types'
-import { loadBlake3, loadHash } from '@dwcp/native-rdma/hash'
+import { loadBlake3 } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import type { Hints } from '../move/reuse/hints.js'
 import { BLOCK_BYTES } from '../move/reuse/seed-image.js'
@@ -12,6 +12,8 @@ import { MAX_WRITE_BYTES } from './changes.js'
 /** An answer ends when it has so many blocks, so that it fits into a message. */
 export const BLOCKS_AT_ONCE = 2048
 
+export const BLOCK_HASH_BYTES = 32
+
 /** The blocks that hold data between the place that was asked for and `endBytes`, by their offsets. All others hold zeros. */
 export interface BlockHashes {
   readonly endBytes: number
@@ -19,15 +21,15 @@ export interface BlockHashes {
   readonly hashes: Uint8Array
   /** Set if the copy is not whole, so that a pipe may write straight to its disks. */
   readonly takesRuns?: boolean | undefined
-  /** Set if the hashes are BLAKE3. Those of XXH3-128, which a guest could forge, are for earlier versions. */
-  readonly isStrong?: boolean | undefined
+  /** Tells an owner of 3.4.0 that the hashes are BLAKE3, which a guest cannot forge. */
+  readonly isStrong: true
 }
 
 /** Asks for the blocks of a disk from a place on. */
 export interface BlocksQuestion {
   readonly disk: number
   readonly fromBytes: number
-  /** The next parts of the owner's disk that hold data. Earlier versions name none, and know no strong hashes. */
+  /** The next parts of the owner's disk that hold data. */
   readonly data?: readonly DiskRange[] | undefined
 }
 
@@ -37,7 +39,7 @@ export const BlockHashesSchema: v.GenericSchema<BlockHashes> = v.object({
   offsets: v.array(Offset),
   hashes: v.custom<Uint8Array>(isUint8Array),
   takesRuns: v.optional(v.boolean()),
-  isStrong: v.optional(v.boolean()),
+  isStrong: v.literal(true),
 })
 
 export const BlocksQuestionSchema: v.GenericSchema<unknown, BlocksQuestion> = v.object({
@@ -74,33 +76,19 @@ export async function readRange(client: NbdClient, range: DiskRange): Promise<Bu
   return bytes
 }
 
-/** How blocks are hashed, and the length of each hash. */
-export async function blockHashOf(
-  isStrong: boolean,
-): Promise<{ readonly of: (block: Uint8Array) => Uint8Array; readonly lengthBytes: number }> {
-  const [blake3, hash] = await Promise.all([loadBlake3(), loadHash()])
-  return isStrong ? { of: (block) => blake3.digest(block), lengthBytes: 32 } : { of: (block) => hash.xxh3_128(block), lengthBytes: 16 }
-}
-
 /** Hashes the next blocks of a disk that hold data, up to `endBytes` at most. */
-export async function hashBlocks(
-  client: NbdClient,
-  { data, fromBytes }: BlocksQuestion,
-  endBytes: number,
-  hints: Hints,
-): Promise<BlockHashes> {
-  const isStrong = data !== undefined
-  const hash = await blockHashOf(isStrong)
+export async function hashBlocks(client: NbdClient, { fromBytes }: BlocksQuestion, endBytes: number, hints: Hints): Promise<BlockHashes> {
+  const blake3 = await loadBlake3()
   const offsets: number[] = []
   const hashes: Uint8Array[] = []
   for await (const range of dataRangesOf(client, fromBytes, endBytes)) {
-    if (offsets.length >= BLOCKS_AT_ONCE) return { endBytes: range.offsetBytes, offsets, hashes: Buffer.concat(hashes), isStrong }
+    if (offsets.length >= BLOCKS_AT_ONCE) return { endBytes: range.offsetBytes, offsets, hashes: Buffer.concat(hashes), isStrong: true }
     const bytes = await readRange(client, range)
     await hints.noteBytes(range.offsetBytes, bytes)
     for (let at = 0; at < range.lengthBytes; at += BLOCK_BYTES) {
       offsets.push(range.offsetBytes + at)
-      hashes.push(hash.of(bytes.subarray(at, at + BLOCK_BYTES)))
+      hashes.push(blake3.digest(bytes.subarray(at, at + BLOCK_BYTES)))
     }
   }
-  return { endBytes, offsets, hashes: Buffer.concat(hashes), isStrong }
+  return { endBytes, offsets, hashes: Buffer.concat(hashes), isStrong: true }
 }

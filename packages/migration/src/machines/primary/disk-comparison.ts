@@ -165,7 +165,7 @@ export class DiskComparison {
     const { ask, definition, qemu } = this.#parts
     // Just after a move, the former owner counts as a replica and is still catching up.
     const areAllIn = !check.isOrdered || (await this.#parts.caughtUp(check.signal))
-    const links = [...this.#parts.keepers()].filter(([keeper]) => check.canAsk(keeper))
+    const links = [...this.#parts.keepers()]
     const keepers = new Set(links.map(([keeper]) => keeper))
     using ending = new LinkedAbort(check.signal, qemu.qmp.closed)
     const pass: Pass = { check, signal: ending.signal, keepers, faults: new Map(), differing: new Set() }

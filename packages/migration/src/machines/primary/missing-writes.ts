@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { disposable } from '@dwcp/base'
 import type { PageSource } from '@dwcp/interface'
+import { loadBlake3 } from '@dwcp/native-rdma/hash'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
@@ -15,7 +16,7 @@ import type { QemuProcess } from '../qemu-process.js'
 import { type DiskRange, diskRefusal, type NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
-import { BLOCKS_AT_ONCE, type BlockHashes, type BlocksQuestion, blockHashOf, dataRangesOf, readRange } from './disk-blocks.js'
+import { BLOCK_HASH_BYTES, BLOCKS_AT_ONCE, type BlockHashes, type BlocksQuestion, dataRangesOf, readRange } from './disk-blocks.js'
 
 /** Begins the names of the bitmaps and exports with which a keeper catches up. */
 export const CATCH_UP_PREFIX = 'dwcp-catch-up-'
@@ -93,12 +94,12 @@ async function* compared(
   }
   for (let fromBytes = 0; fromBytes < sizeBytes;) {
     const data = await nextData(client, fromBytes, sizeBytes)
-    const { endBytes, hashes, isStrong = false, offsets, takesRuns } = await askHashes({ disk, fromBytes, data })
-    const hash = await blockHashOf(isStrong)
+    const { endBytes, hashes, offsets, takesRuns } = await askHashes({ disk, fromBytes, data })
+    const blake3 = await loadBlake3()
     const isOutside = (offset: number): boolean => offset < fromBytes || offset >= endBytes || offset % BLOCK_BYTES !== 0
     if (endBytes <= fromBytes || endBytes > sizeBytes || offsets.some(isOutside)) throw protocolError('a replica describes other blocks')
     const theirs = new Map(
-      offsets.map((offset, index) => [offset, hashes.subarray(index * hash.lengthBytes, (index + 1) * hash.lengthBytes)]),
+      offsets.map((offset, index) => [offset, hashes.subarray(index * BLOCK_HASH_BYTES, (index + 1) * BLOCK_HASH_BYTES)]),
     )
     const differing = async (range: DiskRange): Promise<readonly DiskWrite[]> => {
       const bytes = await readRange(client, range)
@@ -106,7 +107,7 @@ async function* compared(
       return blocksOf(disk, range, bytes).flatMap((block) => {
         const their = theirs.get(block.offsetBytes)
         theirs.delete(block.offsetBytes)
-        const isSame = their === undefined ? isZero(block.bytes) : Buffer.compare(their, hash.of(block.bytes)) === 0
+        const isSame = their === undefined ? isZero(block.bytes) : Buffer.compare(their, blake3.digest(block.bytes)) === 0
         return isSame ? [] : [thinned(block)]
       })
     }

@@ -44,7 +44,7 @@ const START: Operation = operation({
   audited: ['workload', 'user', 'directory'],
   args: Exec,
   result: v.object({ session: Text }),
-  forwarding: { feature: 'exec', request: async (args) => ({ ...withoutUndefined(args), workload: args.workload, kind: 'order.exec' }) },
+  forwarding: { request: async (args) => ({ ...withoutUndefined(args), workload: args.workload, kind: 'order.exec' }) },
   async handle(args, { context, node, programs, runtime: { table }, signal }) {
     const { command, workload } = args
     const options = { details: { workload } }
@@ -119,7 +119,7 @@ async function askItsNode(name: string, args: { readonly session: string }, cont
   const { fleet, node, principal, programs, signal } = context
   const holder = nodeOfSession(args.session)
   if (holder === node.id) return programs.execs.tell(name, args, signal)
-  if (!fleet.view.supports(holder, 'exec')) throw operationError('"session" names no node of this fleet that runs commands')
+  if (!fleet.view.knows(holder)) throw operationError('"session" names no node of this fleet')
   return fleet.calls.call(
     holder,
     { ...withoutUndefined({ ...args, onBehalfOf: principal }), session: args.session, kind: `order.${name}` },

@@ -53,14 +53,9 @@ export const IMAGE_UPGRADE_OPERATIONS: Operations = {
           const { workload } = order
           const owner = runtime.table.has(workload) ? node.id : await findOwner(workload, context)
           if (owner === node.id) return upgradeHere(order, image, context)
-          if (!fleet.view.supports(owner, 'image-options'))
-            throw new DwcpError(
-              'ERR_CORE_OLDER_NODE',
-              `${workload} is on ${owner}, whose older version has no upgrades of images: upgrade it`,
-            )
           const checked = context.expected && (await expectationsFor(owner, context.expected, context))
           const request = { ...checked, ...withoutUndefined({ ...order, onBehalfOf: principal }), kind: 'upgrade-image', workload } as const
-          const answer = await fleet.launches.send({ ...LAUNCH, workload, image }, { to: owner, isPlain: false, signal }, (sent) =>
+          const answer = await fleet.launches.send({ ...LAUNCH, workload, image }, { to: owner, signal }, (sent) =>
             fleet.calls.call(owner, { ...request, image: sent.image }, signal),
           )
           const status = v.parse(v.looseObject({ ...Upgraded.entries, image: v.looseObject({ id: Text }) }), answer)

@@ -108,7 +108,7 @@ function order<Args extends { readonly workload: WorkloadId }>(
   const defaults = {
     ...DEPLOY,
     ...(isForTenants && ({ tenants: 'confined' } as const)),
-    forwarding: { feature: 'workload-orders', request: async (args: Args): Promise<FleetRequest> => ({ ...args, kind: `order.${name}` }) },
+    forwarding: { request: async (args: Args): Promise<FleetRequest> => ({ ...args, kind: `order.${name}` }) },
     async handle(args: Args, context: OperationContext) {
       const carryOut: Order =
         wanted && context.runtime.table.find(args.workload)?.orders?.['guest.look']

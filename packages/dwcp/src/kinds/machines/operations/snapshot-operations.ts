@@ -147,7 +147,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       const snapshot = name === undefined ? undefined : await findToCopy('clone', { workload, name, on }, context)
       // The machine's node has its definition. A snapshot outlives that node.
       const node = await findMachine(workload, context).then(
-        ({ node: home }) => (home === context.node.id || context.fleet.view.supports(home, 'snapshots') ? home : (snapshot?.node ?? home)),
+        ({ node: home }) => (context.fleet.view.knows(home) ? home : (snapshot?.node ?? home)),
         (error: unknown) => (context.expected === undefined ? snapshot?.node : undefined) ?? Promise.reject(error),
       )
       const order = { step: 'clone', workload, as, name, ports, from: snapshot?.node ?? node } as const
@@ -217,7 +217,6 @@ export async function verifySnapshots(wanted: WorkloadId | undefined, context: O
     for (const workload of workloads) {
       try {
         if (unanswered.includes(node)) throw new Error('it does not answer')
-        if (node !== context.node.id && !view.supports(node, 'following-snapshots')) throw new Error('it runs an older version')
         const { notes } = await stepOn(node, { step: 'verify', workload }, context)
         findings.push(...notes.map((reason) => ({ workload, node, outcome: 'bad', reason }) as const))
       } catch (error) {
@@ -250,7 +249,7 @@ async function remove(
     const deleteThere = async (): Promise<unknown> =>
       notes.push(...(await stepOn(one, { step: 'delete', workload, name, takenMs }, context)).notes)
     if (holders.includes(one)) await deleteThere()
-    else if (answers(one) && view.supports(one, 'following-snapshots')) await deleteThere().catch(() => notes.push(comesBack(one)))
+    else if (answers(one)) await deleteThere().catch(() => notes.push(comesBack(one)))
   }
   const silent = view
     .snapshots()

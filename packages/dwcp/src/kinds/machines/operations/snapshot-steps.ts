@@ -114,11 +114,6 @@ export async function stepOn(
 ): Promise<Outcome> {
   const { context, fleet, principal, signal } = call
   const { workload } = order
-  for (const one of [node, ...('from' in order ? [order.from] : [])])
-    if (one !== call.node.id && !fleet.view.supports(one, 'snapshots')) {
-      const message = `${workload} is on ${one}, whose older version has no snapshots: upgrade it, or move the machine`
-      throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: one, workload } })
-    }
   const ticket = randomUUID()
   const isHere = node === call.node.id
   const done = new AbortController()

@@ -67,10 +67,7 @@ export async function surveySnapshots(
   const unanswered: NodeId[] = []
   const asked = view
     .nodes()
-    .filter(
-      ({ domain, id, isSelf, kinds }) =>
-        isSelf || (!isLocal && kinds?.includes(MACHINE_KIND) && domain !== 'untrusted' && view.supports(id, 'snapshots')),
-    )
+    .filter(({ domain, isSelf, kinds }) => isSelf || (!isLocal && kinds?.includes(MACHINE_KIND) && domain !== 'untrusted'))
   const lists = await Promise.all(
     asked.map(async ({ id: node, isSelf, state }) => {
       const ask = (): Promise<unknown> => calls.call(node, { kind: 'snapshots', ...withoutUndefined({ workload }) }, signal)

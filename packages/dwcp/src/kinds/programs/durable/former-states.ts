@@ -225,7 +225,7 @@ export class FormerStates implements Disposable {
   }
 
   async #send(path: string, owner: NodeId, signal: AbortSignal): Promise<void> {
-    if (this.#sending.has(path) || !this.#parts.peers.supports(owner, 'revert')) return
+    if (this.#sending.has(path) || this.#parts.peers.labelsOf(owner) === undefined) return
     this.#sending.add(path)
     // The file may be deleted before the transport reads it. Its reader gets that error then, and the process does not.
     const stream = createReadStream(path).on('error', () => undefined)

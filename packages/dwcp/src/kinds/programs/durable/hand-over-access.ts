@@ -26,10 +26,9 @@ interface HandOverParts extends Pick<EffectParts, 'options' | 'rules'> {
 }
 
 export function handOverAccess(parts: HandOverParts): HandOverAccess {
-  const { ownership, table, targets, view } = parts
+  const { ownership, table, targets } = parts
   return {
     holdKey: (workload) => HOLD_PREFIX + workload,
-    obeysHolds: (member) => view.metadata(member) && view.supports(member, 'holds'),
     effectsOf: (workload) => table.programs.usesOf(workload),
     whyEffectsFail: (workload, uses) =>
       v.is(EffectUsesSchema, uses) ? whyEffectsFail(parts, workload, uses) : 'the list of its effects is malformed',

@@ -44,7 +44,6 @@ const GIVE_ENV: Operation = operation({
   }),
   result: RunningEnvSchema,
   forwarding: {
-    feature: 'env',
     async request(args, { context }, owner) {
       if (Object.values(args.secrets ?? {}).some(({ value }) => value !== null) && !context.rights.mayGetSecrets(owner)) {
         const why = `${owner} runs it, and is not in the trusted domain: admit that with --role secrets`

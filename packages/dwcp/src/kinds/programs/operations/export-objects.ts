@@ -77,10 +77,8 @@ async function ownerOf(shard: WorkloadId, call: OperationContext): Promise<NodeI
   if ((listed?.kind ?? PROGRAM_KIND) !== PROGRAM_KIND) throw unsupported(shard, 'was not built from a class, so it has no objects')
   if (owner === node.id ? !runtime.table.isDurable(shard) : listed !== undefined && !listed.durable)
     throw unsupported(shard, 'is not durable, and an export reads a checkpoint, as a backup does: start it with --durable')
-  if (owner === node.id) return owner
-  await requireCopyHere(shard, owner, call)
-  if (fleet.view.supports(owner, 'checkpoints')) return owner
-  throw new DwcpError('ERR_CORE_OLDER_NODE', `${shard} is on ${owner}, whose older version sends no checkpoints: upgrade it`)
+  if (owner !== node.id) await requireCopyHere(shard, owner, call)
+  return owner
 }
 
 export const unsupported = (workload: WorkloadId, why: string): DwcpError =>

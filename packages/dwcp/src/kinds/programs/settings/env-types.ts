@@ -23,7 +23,7 @@ export interface NodeEnv {
   /**
    * Changes settings of a running class, all or none. Null deletes one, and `replace` deletes those that are not named.
    *
-   * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_UNSUPPORTED`, `ERR_CORE_OLDER_NODE`, `ERR_CORE_NO_ANSWER`
+   * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_UNSUPPORTED`, `ERR_CORE_NO_ANSWER`
    */
   set(
     workload: WorkloadId,

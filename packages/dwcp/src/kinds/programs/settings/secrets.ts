@@ -186,7 +186,7 @@ export class Secrets {
 
   #others(): readonly NodeId[] {
     const { group, self, view } = this.#parts
-    return (group ? membersOf(group.group) : []).filter((node) => node !== self && view.isAlive(node) && view.supports(node, 'env'))
+    return (group ? membersOf(group.group) : []).filter((node) => node !== self && view.isAlive(node))
   }
 }
 

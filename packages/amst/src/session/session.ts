@@ -349,7 +349,7 @@ export class TcpSession implements Session {
 
   #streamEnded(stream: Stream, reason: Error): void {
     const { clock, logger, streamDied } = this.#environment
-    if (!stream.isRetired) this.sender.chunks.requeue(stream)
+    if (!stream.isDrained) this.sender.chunks.requeue(stream)
     if (!stream.isRetiring) {
       this.#streamsLost += 1
       // While the session closes, the peer may end its streams before its close frame is read. A stream on which nothing has

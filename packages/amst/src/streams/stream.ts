@@ -25,6 +25,15 @@ const RETIRE_MS = 500
 /** How much is read before the session has handled it. Beyond this, TCP's flow control stops the peer. */
 const RECEIVE_QUEUE_BYTES = 1_048_576
 
+/**
+ * - `unproven`: the caller has yet to prove that it has the session's keys, so nothing is sent to it.
+ * - `open`: the stream carries frames.
+ * - `draining`: the stream is being retired. It takes no new frames, and delivers those that it has.
+ * - `drained`: the stream has ended, and everything sent on it has arrived.
+ * - `failed`: the stream has ended in any other way.
+ */
+type State = 'unproven' | 'open' | 'draining' | 'drained' | 'failed'
+
 export interface StreamEnvironment {
   readonly index: number
   readonly serial: number
@@ -73,15 +82,12 @@ export class Stream {
   readonly #settled = Promise.withResolvers<boolean>()
   /** Resolves to true when the first frame arrives, or to false if the stream dies before. */
   readonly settled: Promise<boolean> = this.#settled.promise
-  #isProven: boolean
-  #dead = false
-  #awaitsRoom = false
-  isRetiring = false
-  #retiring: Disposable | undefined
-  /** Whether the stream was retired and everything sent on it has arrived. */
-  isRetired = false
-  /** The peer was the one that began to retire this stream. */
-  #answersLast = false
+  #state: State
+  /** Which end has begun to retire the stream. It stays set after the stream has ended. */
+  #retiredBy: 'self' | 'peer' | undefined
+  #drainTimer: Disposable | undefined
+  /** Whether the send queue is full, and a wait for it to empty is under way. */
+  #isQueueFull = false
   #damaged = 0
   readonly #offeredRestMs: number
   /** The rest that both ends have offered in their pings. */
@@ -100,7 +106,21 @@ export class Stream {
     this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: index === 0 })
     this.#liveness = new Liveness(clock, silence)
     this.#events = events
-    this.#isProven = carrier.prove === undefined
+    this.#state = carrier.prove === undefined ? 'open' : 'unproven'
+  }
+
+  /** Whether either end has begun to retire the stream, so that its end is no loss. */
+  get isRetiring(): boolean {
+    return this.#retiredBy !== undefined
+  }
+
+  /** Whether the stream was retired and everything sent on it has arrived. */
+  get isDrained(): boolean {
+    return this.#state === 'drained'
+  }
+
+  get #hasEnded(): boolean {
+    return this.#state === 'drained' || this.#state === 'failed'
   }
 
   /** Reads frames until the stream dies. */
@@ -111,7 +131,7 @@ export class Stream {
         sendQueueBytes: this.index === 0 ? SEND_QUEUE_BYTES.control : SEND_QUEUE_BYTES.data,
         receiveQueueBytes: RECEIVE_QUEUE_BYTES,
       })
-      if (this.#dead) return frames.destroy()
+      if (this.#hasEnded) return frames.destroy()
       this.#frames = frames
       this.#opened.resolve(true)
       this.congestion.begin(frames)
@@ -119,9 +139,9 @@ export class Stream {
       this.#events.drained()
       for await (const batch of frames.frames) {
         this.#liveness.heard()
-        if (!this.#isProven) {
+        if (this.#state === 'unproven') {
           if (this.#carrier.prove?.() === false) return this.fail(amstError('ERR_AMST_PROTOCOL', 'another stream has used the same keys'))
-          this.#isProven = true
+          this.#state = 'open'
           this.probe()
           this.#events.proven(this)
         }
@@ -135,7 +155,7 @@ export class Stream {
   }
 
   get writable(): boolean {
-    return !this.#dead && this.#isProven && !this.isRetiring && this.#frames?.writable === true
+    return this.#state === 'open' && this.#frames?.writable === true
   }
 
   /**
@@ -143,19 +163,19 @@ export class Stream {
    * unproven caller: it may be one of many with the same keys, and no two frames may be encrypted with the same nonce.
    */
   write(frame: Frame): void {
-    if (!this.isRetiring) this.#write(frame)
+    if (this.#state === 'open') this.#write(frame)
   }
 
   #write(frame: Frame): void {
     const frames = this.#frames
-    if (this.#dead || frames === undefined || !this.#isProven) return
+    if (frames === undefined) return
     const { body, digest, id, sequence, type } = frame
     if (type !== FRAME.pong) this.#liveness.sent()
-    if (frames.write({ type, id, sequence, ack: this.#events.ack(), body, digest }) || this.#awaitsRoom) return
-    this.#awaitsRoom = true
+    if (frames.write({ type, id, sequence, ack: this.#events.ack(), body, digest }) || this.#isQueueFull) return
+    this.#isQueueFull = true
     void frames.drained().then(() => {
-      this.#awaitsRoom = false
-      if (this.#dead) return
+      this.#isQueueFull = false
+      if (this.#hasEnded) return
       // The peer reads what this end sends: that proves that it is alive, also on a stream that carries nothing back.
       this.#liveness.heard()
       this.#events.drained()
@@ -167,10 +187,15 @@ export class Stream {
    * again on other streams. Only the dialling end may begin this.
    */
   retire(): void {
-    if (this.isRetiring) return
+    this.#drain('self')
+  }
+
+  #drain(retiredBy: 'self' | 'peer'): void {
+    if (this.#state !== 'open') return
     this.#write(LAST.mine)
-    this.isRetiring = true
-    this.#retiring = this.#clock.after(RETIRE_MS, () =>
+    this.#state = 'draining'
+    this.#retiredBy = retiredBy
+    this.#drainTimer = this.#clock.after(RETIRE_MS, () =>
       this.fail(amstError('ERR_AMST_TIMEOUT', 'the stream was retired, and its data did not arrive in time')),
     )
   }
@@ -178,15 +203,12 @@ export class Stream {
   /** The end that began to retire the stream gets the peer's `mine` and confirms it with `yours`. Then both know that all has arrived. */
   #takeEndOfStream(id: number): void {
     const frames = this.#frames
-    if (!frames || (id === LAST.yours.id) !== this.#answersLast) return
-    if (id === LAST.mine.id && !this.isRetiring) {
-      this.#answersLast = true
-      return this.retire()
-    }
-    if (id === LAST.mine.id) this.#write(LAST.yours)
-    this.isRetired = true
+    const awaited = this.#retiredBy === 'peer' ? LAST.yours : LAST.mine
+    if (!frames || id !== awaited.id) return
+    if (this.#state === 'open') return this.#drain('peer')
+    if (this.#retiredBy === 'self') this.#write(LAST.yours)
     this.#leave(frames)
-    this.#die(amstError('ERR_AMST_CLOSED', 'the stream was retired'))
+    this.#end('drained', amstError('ERR_AMST_CLOSED', 'the stream was retired'))
   }
 
   /** Lets the stream go without a ping, if both ends allow that and nothing is awaited on it. @returns whether it does. */
@@ -198,7 +220,7 @@ export class Stream {
   probe(): number {
     const receivedBytes = this.#frames?.receivedBytes ?? 0
     const deliveredSegments = this.info()?.deliveredSegments ?? 0
-    const id = this.#liveness.ping({ receivedBytes, deliveredSegments, isSending: this.#awaitsRoom })
+    const id = this.#liveness.ping({ receivedBytes, deliveredSegments, isSending: this.#isQueueFull })
     this.write({ type: FRAME.ping, id, sequence: this.#offeredRestMs, body: EMPTY })
     return this.#liveness.silence.elapsedMs
   }
@@ -231,16 +253,16 @@ export class Stream {
   }
 
   fail(reason: Error): void {
-    if (this.#dead) return
+    if (this.#hasEnded) return
     this.#carrier.destroy()
     this.#frames?.destroy()
-    this.#die(reason)
+    this.#end('failed', reason)
   }
 
-  #die(reason: Error): void {
-    this.#dead = true
+  #end(state: 'drained' | 'failed', reason: Error): void {
+    this.#state = state
     this.congestion.end()
-    this.#retiring?.[Symbol.dispose]()
+    this.#drainTimer?.[Symbol.dispose]()
     this.#opened.resolve(false)
     this.#settled.resolve(false)
     this.#ended.resolve(reason)
@@ -253,11 +275,11 @@ export class Stream {
    */
   abort(reason: Error): void {
     const frames = this.#frames
-    if (this.#dead || !frames) return this.fail(reason)
+    if (this.#hasEnded || !frames) return this.fail(reason)
     this.write({ type: FRAME.abort, id: 0, sequence: 0, body: EMPTY })
     this.#leave(frames)
     this.#carrier.unref?.()
-    this.#die(reason)
+    this.#end('failed', reason)
   }
 
   #leave(frames: FrameStream): void {
@@ -307,11 +329,11 @@ export class Stream {
   }
 
   get #descriptor(): number | undefined {
-    return this.#dead ? undefined : this.#frames?.descriptor
+    return this.#hasEnded ? undefined : this.#frames?.descriptor
   }
 
   #receive({ type, id, sequence, ack, body, digest, intact }: ReceivedStreamFrame): void {
-    if (this.#dead) return
+    if (this.#hasEnded) return
     if (type === FRAME.endOfStream) this.#takeEndOfStream(id)
     else if (type === FRAME.pong) this.#liveness.pong(id)
     else if (type === FRAME.ping) {

@@ -30,7 +30,7 @@ test('a follower that hears a leader stays one', () => {
   const stage = alone()
   for (let ms = 0; ms < 5 * TIMEOUT_MS; ms += 500) {
     stage.pass('a', 500)
-    stage.tell(append(1, [0, 0]))
+    stage.tell(append({ term: 1 }))
   }
   expect(stage.actor('a').raft).toMatchObject({ role: 'follower', term: 1, leaderId: 'b' })
 })
@@ -85,9 +85,9 @@ test('a candidate follows a leader of its term, and goes on when it hears one of
   const stage = alone()
   stage.pass('a', 2 * TIMEOUT_MS)
   stage.tell(voted(1, 'b', true, true))
-  expect(stage.tell(append(0, [0, 0]))).toMatchObject([{ to: 'b', term: 1 }])
+  expect(stage.tell(append({ term: 0 }))).toMatchObject([{ to: 'b', term: 1 }])
   expect(stage.actor('a').raft.role).toBe('candidate')
-  stage.tell(append(1, [0, 0]))
+  stage.tell(append({ term: 1 }))
   expect(stage.actor('a').raft).toMatchObject({ role: 'follower', leaderId: 'b' })
 })
 
@@ -150,7 +150,7 @@ test('who is asked whether it would vote promises nothing', () => {
 
 test('who hears a leader helps nobody to depose it, and does not take up the term, unless the leader wants it', () => {
   const stage = alone([1])
-  stage.tell(append(1, [1, 1]))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 } }))
   for (const isPreVote of [true, false]) expect(stage.tell(vote(5, [1, 1], { from: 'c', isPreVote }))).toEqual([])
   expect(stage.actor('a').raft).toMatchObject({ term: 1, leaderId: 'b' })
   expect(stage.tell(vote(5, [1, 1], { from: 'c', isTransfer: true }))).toMatchObject([{ isGranted: true, term: 5 }])
@@ -158,7 +158,7 @@ test('who hears a leader helps nobody to depose it, and does not take up the ter
 
 test('who loses the link to its leader stands long before its patience ends, and helps others that do', () => {
   const stage = alone([1])
-  stage.tell(append(1, [1, 1]))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 } }))
   stage.actor('a').raft.linkDown('c')
   stage.pass('a', TIMEOUT_MS / 2)
   expect(stage.actor('a').raft.role).toBe('follower')

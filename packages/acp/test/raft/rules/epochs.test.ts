@@ -16,7 +16,7 @@ const sealed = (): Stage => {
   return stage
 }
 
-test('a leader whose log has the end refuses all that would come behind it', () => {
+test('a leader whose log is sealed refuses proposals, changes of members, seals and reads', () => {
   const { raft } = sealed().actor('a')
   expect(raft.propose(command('late'))).toEqual({ refused: 'sealed' })
   expect(raft.reconfigure([{ kind: 'remove', member: 'c' }])).toEqual({ refused: 'sealed' })
@@ -24,13 +24,13 @@ test('a leader whose log has the end refuses all that would come behind it', () 
   expect(raft.read(1)).toBe(false)
 })
 
-test('an end that is cut off was none', () => {
+test('truncating the seal entry unseals the log', () => {
   const stage = sealed()
-  stage.tell(append(2, [1, 1], [2]))
+  stage.tell(append({ term: 2, previous: { index: 1, term: 1 }, entryTerms: [2] }))
   expect(stage.actor('a').raft.isSealed).toBe(false)
 })
 
-test('the end stays in the log for those who have not heard of it', () => {
+test('the seal entry stays in the log for the members that have not received it', () => {
   const stage = sealed()
   stage.tell(appended(1, 'b', 2))
   const { raft } = stage.actor('a')
@@ -39,7 +39,7 @@ test('the end stays in the log for those who have not heard of it', () => {
   expect(raft.markAt(1)).toMatchObject({ index: 1 })
 })
 
-test('the next epoch is not left to those who have no say in this one', () => {
+test('a seal is refused if the next epoch would depend on members that are not admitted to this one', () => {
   const stage = leading()
   stage.tell(appended(1, 'b', 1))
   stage.tell(appended(1, 'c', 0, 7))
@@ -48,10 +48,10 @@ test('the next epoch is not left to those who have no say in this one', () => {
   expect(raft.seal(stateOf(group(['a', 'b', 'c'])), 'two will do')).toMatchObject({ term: 1 })
 })
 
-test('who saw the epoch before end in another state than the majority stops', () => {
+test('a member stops if it ended the previous epoch in another state than the majority', () => {
   const snapshot = { index: 9, term: 0, configuration: group(['a', 'b', 'c']) }
   const raft = new Raft('a', { term: 0, vote: undefined, recoveryNumber: 5, bootstrapId: 5, snapshot, entries: [] }, 1)
-  const first = (admissionNumber: number) => append(1, [9, 0], [1], 0, { kind: 'admission', admissionNumber })
+  const first = (admissionNumber: number) => append({ term: 1, previous: { index: 9, term: 0 }, entryTerms: [1], payload: { kind: 'admission', admissionNumber } })
   expect(() => raft.step(first(6))).toThrow('was not that of the others')
   expect(() => raft.step(first(5))).not.toThrow()
 })
@@ -70,11 +70,11 @@ test('at the start of an epoch a campaign is soon repeated, ever more slowly, un
   expect(Math.min(...waits.slice(5))).toBeGreaterThanOrEqual(1000)
   const led = begin()
   led.tick(60_000)
-  led.step({ ...append(1, [9, 0], [1], 0, { kind: 'admission', admissionNumber: 5 }), from: 'a', to: 'b' })
+  led.step({ ...append({ term: 1, previous: { index: 9, term: 0 }, entryTerms: [1], payload: { kind: 'admission', admissionNumber: 5 } }), from: 'a', to: 'b' })
   expect(campaignsOf(led)[0]).toBeGreaterThanOrEqual(1000)
 })
 
-test('who lost its disk is not admitted to an epoch that has ended: it may have taken part in the next', () => {
+test('a member that lost its disk is not admitted to a sealed epoch, since it may have taken part in the next', () => {
   const stage = sealed()
   const { raft } = stage.actor('a')
   stage.tell(appended(1, 'c', 0, 7))

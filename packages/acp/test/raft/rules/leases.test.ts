@@ -47,7 +47,7 @@ test('who was asked to take over may do so at any time: the lease ends, also if 
 test('who heard a leader elects nobody else for an election timeout, whatever it hears of later terms', () => {
   const stage = alone([1], ['b', 'c'], options)
   stage.pass('a', 0)
-  stage.tell(append(1, [1, 1]))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 } }))
   stage.tell({ ...heard(4, 'c', 0) })
   const asked = vote(5, [1, 1], { from: 'c' })
   stage.pass('a', 999)
@@ -69,6 +69,6 @@ test('who comes back may have heard a leader right before', () => {
 test('who was asked to stand by the leader is elected at once', () => {
   const stage = alone([1], ['b', 'c'], options)
   stage.pass('a', 0)
-  stage.tell(append(1, [1, 1]))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 } }))
   expect(stage.tell(vote(2, [1, 1], { from: 'c', isTransfer: true }))).toMatchObject([{ kind: 'vote-reply', isGranted: true }])
 })

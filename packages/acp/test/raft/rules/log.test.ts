@@ -25,43 +25,43 @@ test('only a leader takes proposals', () => {
 
 test('a follower refuses entries if it does not have the one before them, or has it of another term', () => {
   const stage = alone([1, 1])
-  expect(stage.tell(append(3, [3, 2], [3]))).toMatchObject([{ kind: 'append-rejected', previousIndex: 3, hintIndex: 2, hintTerm: 1 }])
-  expect(stage.tell(append(3, [2, 2], [3]))).toMatchObject([{ kind: 'append-rejected', previousIndex: 2 }])
+  expect(stage.tell(append({ term: 3, previous: { index: 3, term: 2 }, entryTerms: [3] }))).toMatchObject([{ kind: 'append-rejected', previousIndex: 3, hintIndex: 2, hintTerm: 1 }])
+  expect(stage.tell(append({ term: 3, previous: { index: 2, term: 2 }, entryTerms: [3] }))).toMatchObject([{ kind: 'append-rejected', previousIndex: 2 }])
   expect(termsOf(stage.actor('a').raft)).toEqual([1, 1])
 })
 
 test('an entry of another term goes, and all behind it', () => {
   const stage = alone([1, 1, 1, 1])
-  expect(stage.tell(append(2, [1, 1], [2]))).toMatchObject([{ kind: 'append-reply', index: 2 }])
+  expect(stage.tell(append({ term: 2, previous: { index: 1, term: 1 }, entryTerms: [2] }))).toMatchObject([{ kind: 'append-reply', index: 2 }])
   expect(termsOf(stage.actor('a').raft)).toEqual([1, 2])
   expect(stage.actor('a').disk.entries.map(({ term }) => term)).toEqual([1, 2])
 })
 
 test('an append that comes late or twice takes nothing away, and acknowledges no more than it brought', () => {
   const stage = alone([1, 1, 1, 1])
-  expect(stage.tell(append(1, [0, 0], [1, 1]))).toMatchObject([{ kind: 'append-reply', index: 2 }])
+  expect(stage.tell(append({ term: 1, entryTerms: [1, 1] }))).toMatchObject([{ kind: 'append-reply', index: 2 }])
   expect(termsOf(stage.actor('a').raft)).toEqual([1, 1, 1, 1])
 })
 
 test('a member that has committed something else than its leader stops', () => {
   const stage = alone([1, 1])
-  stage.tell(append(2, [2, 1], [], 2))
-  for (const message of [append(3, [2, 2]), append(3, [1, 1], [2])]) expect(() => stage.tell(message)).toThrow('different groups')
+  stage.tell(append({ term: 2, previous: { index: 2, term: 1 }, commitIndex: 2 }))
+  for (const message of [append({ term: 3, previous: { index: 2, term: 2 } }), append({ term: 3, previous: { index: 1, term: 1 }, entryTerms: [2] })]) expect(() => stage.tell(message)).toThrow('different groups')
 })
 
 test('a follower commits what the leader has committed, as far as it knows its log to be the same', () => {
   const stage = alone([1, 1, 1])
-  stage.tell(append(2, [0, 0], [1], 3))
+  stage.tell(append({ term: 2, entryTerms: [1], commitIndex: 3 }))
   expect(stage.actor('a').raft.commitIndex).toBe(1)
-  stage.tell(append(2, [1, 1], [1, 1], 2))
+  stage.tell(append({ term: 2, previous: { index: 1, term: 1 }, entryTerms: [1, 1], commitIndex: 2 }))
   expect(stage.actor('a').raft.commitIndex).toBe(2)
 })
 
 test('committed entries are applied in order, each once', () => {
   const stage = alone()
-  stage.tell(append(1, [0, 0], [1, 1, 1], 2))
-  stage.tell(append(1, [0, 0], [1, 1, 1], 2))
-  stage.tell(append(1, [3, 1], [], 3))
+  stage.tell(append({ term: 1, entryTerms: [1, 1, 1], commitIndex: 2 }))
+  stage.tell(append({ term: 1, entryTerms: [1, 1, 1], commitIndex: 2 }))
+  stage.tell(append({ term: 1, previous: { index: 3, term: 1 }, commitIndex: 3 }))
   expect(stage.actor('a').applied.map(({ index }) => index)).toEqual([1, 2, 3])
 })
 
@@ -137,9 +137,9 @@ test('a majority of the others commits before the leader has written, and the le
 
 test('a follower acknowledges entries once they are on disk', () => {
   const stage = alone()
-  stage.tell(append(1, [0, 0]))
+  stage.tell(append({ term: 1 }))
   stage.stalled.add('a')
-  expect(stage.tell(append(1, [0, 0], [1]))).toEqual([])
+  expect(stage.tell(append({ term: 1, entryTerms: [1] }))).toEqual([])
   stage.stalled.clear()
   stage.work('a')
   expect(stage.messages).toMatchObject([{ kind: 'append-reply', index: 1 }])
@@ -153,14 +153,14 @@ test('entries that were replaced and came back are not on disk before they are w
     const write = stage.actor('a').writes.shift()
     if (write) raft.persisted(write)
   }
-  stage.tell(append(2, [0, 0], [2]))
-  stage.tell(append(3, [0, 0], [3]))
+  stage.tell(append({ term: 2, entryTerms: [2] }))
+  stage.tell(append({ term: 3, entryTerms: [3] }))
   stage.tell({ from: 'b', to: 'a', term: 4, kind: 'heartbeat', round: 1, commitIndex: 0 })
-  stage.tell(append(4, [0, 0], [2]))
+  stage.tell(append({ term: 4, entryTerms: [2] }))
   // Finished are the writes of term 2's entry, of term 3's in its place, and of term 4's hard state. Term 2's entry must still be written
   // again.
   for (let count = 0; count < 3; count += 1) written()
-  expect(stage.tell(append(4, [0, 0], [2]))).toEqual([])
+  expect(stage.tell(append({ term: 4, entryTerms: [2] }))).toEqual([])
 })
 
 test('who lacks what is no more in the log is given the state instead, again if that fails, and goes on behind it', () => {

@@ -25,9 +25,9 @@ const settled = (others: readonly string[] = ['b', 'c']): Stage => {
 
 test('a change holds as soon as it is in the log, and no more when it is cut off', () => {
   const stage = alone([1])
-  stage.tell(append(2, [1, 1], [2], 0, members(['a', 'b'])))
+  stage.tell(append({ term: 2, previous: { index: 1, term: 1 }, entryTerms: [2], payload: members(['a', 'b']) }))
   expect(stage.actor('a').raft.configuration).toEqual(group(['a', 'b']))
-  stage.tell(append(3, [1, 1], [3]))
+  stage.tell(append({ term: 3, previous: { index: 1, term: 1 }, entryTerms: [3] }))
   expect(stage.actor('a').raft.configuration).toEqual(group(['a', 'b', 'c']))
 })
 
@@ -84,7 +84,7 @@ test.each([
   { from: ['b', 'd'], isElected: true },
 ])('while the old and the new voters decide, a and $from elect: $isElected', ({ from, isElected }) => {
   const stage = alone([1])
-  stage.tell(append(1, [1, 1], [1], 0, { kind: 'configuration', configuration: stateOf(joint) }))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 }, entryTerms: [1], payload: { kind: 'configuration', configuration: stateOf(joint) } }))
   stage.pass('a', 2 * TIMEOUT_MS)
   for (const isPreVote of [true, false])
     for (const one of from) stage.tell({ from: one, to: 'a', term: 2, kind: 'vote-reply', isGranted: true, isPreVote })
@@ -95,7 +95,7 @@ test('a new leader finishes the change that the old one began, once it is commit
   const stage = new Stage()
   for (const id of ['a', 'b', 'c', 'd', 'e']) {
     stage.add(id, { voters: ['a', 'b', 'c'], log: [1] })
-    stage.tell({ ...append(1, [1, 1], [1], 0, { kind: 'configuration', configuration: stateOf(joint) }), from: 'z', to: id })
+    stage.tell({ ...append({ term: 1, previous: { index: 1, term: 1 }, entryTerms: [1], payload: { kind: 'configuration', configuration: stateOf(joint) } }), from: 'z', to: id })
     stage.restart(id)
   }
   stage.messages = []
@@ -121,7 +121,7 @@ test('a member takes entries of a leader, and votes for a candidate, that its ow
   const stage = new Stage()
   stage.add('a')
   expect(stage.tell(vote(1, [0, 0]))).toMatchObject([{ isGranted: true }])
-  expect(stage.tell(append(1, [0, 0], [1]))).toMatchObject([{ kind: 'append-reply', index: 1 }])
+  expect(stage.tell(append({ term: 1, entryTerms: [1] }))).toMatchObject([{ kind: 'append-reply', index: 1 }])
 })
 
 test('a leader that removes itself does not count itself, and steps down when that is committed', () => {
@@ -155,8 +155,8 @@ test('a member that is removed stands until that is committed: it may be the onl
 test('a member that is removed stands until it knows that to be committed, also when it joined in its log', () => {
   const stage = new Stage()
   stage.add('a', { voters: ['b'] })
-  stage.tell(append(1, [0, 0], [1], 0, members(['a', 'b'])))
-  stage.tell(append(1, [1, 1], [1], 1, members(['b'])))
+  stage.tell(append({ term: 1, entryTerms: [1], payload: members(['a', 'b']) }))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 }, entryTerms: [1], commitIndex: 1, payload: members(['b']) }))
   stage.restart('a')
   stage.pass('a', 2 * TIMEOUT_MS)
   expect(stage.actor('a').raft.role).toBe('asking')
@@ -176,7 +176,7 @@ test('a leader that hands over takes no proposals, brings its successor up to da
 
 test('who is asked to stand does so at once, and without asking whether it would be elected', () => {
   const stage = alone([1])
-  stage.tell(append(1, [1, 1]))
+  stage.tell(append({ term: 1, previous: { index: 1, term: 1 } }))
   const said = stage.tell({ from: 'b', to: 'a', term: 1, kind: 'timeout-now' })
   expect(said).toMatchObject(['b', 'c'].map((to) => ({ to, term: 2, kind: 'vote', isPreVote: false, isTransfer: true })))
 })

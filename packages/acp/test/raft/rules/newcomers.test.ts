@@ -67,7 +67,7 @@ test.each(['as it is', 'after another start', 'with a state in place of its log'
     expect(stage.actor('a').raft.commitIndex).toBe(2)
     if (how === 'after another start') stage.restart('a')
     if (how === 'with a state in place of its log') stage.compact('a', 2)
-    expect(() => stage.tell(append(term, [0, 0], [term, term], 2))).toThrow('different groups')
+    expect(() => stage.tell(append({ term, entryTerms: [term, term], commitIndex: 2 }))).toThrow('different groups')
     const snapshot = { index: 9, term, configuration: group(['b']) }
     expect(() => stage.tell({ from: 'b', to: 'a', term, kind: 'snapshot', snapshot })).toThrow('different groups')
   },
@@ -156,7 +156,7 @@ test('a member whose disk went back finds that out by what its leader knows', ()
   const stage = new Stage()
   stage.add('a', { voters: VOTERS, log: [1] })
   expect(() => stage.tell({ from: 'b', to: 'a', term: 1, kind: 'heartbeat', round: 1, commitIndex: 2 })).toThrow('its disk went back')
-  expect(stage.tell(append(1, [1, 1])).length).toBe(1)
+  expect(stage.tell(append({ term: 1, previous: { index: 1, term: 1 } })).length).toBe(1)
 })
 
 test('no change of members leaves too few who have a say', () => {

@@ -25,7 +25,7 @@ function follower(gaps: readonly Gap[]) {
     const stepMs = cause === 'follower' || cause === 'both' ? ms : STEP_MS
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) stage.pass('a', stepMs)
     if (cause === 'leader' || cause === 'both') stage.tell(STALLED)
-    stage.tell(append(1, [0, 0]))
+    stage.tell(append({ term: 1 }))
   }
   return stage
 }

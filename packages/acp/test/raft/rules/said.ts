@@ -29,16 +29,21 @@ export const voted = (term: number, from: string, isGranted = true, isPreVote = 
   isPreVote,
 })
 
-/** An append with entries of the given terms, after an entry of the given index and term. */
-export const append = (
-  term: number,
-  [previousIndex, previousTerm]: readonly [index: number, term: number],
-  terms: readonly number[] = [],
-  commitIndex = 0,
-  payload: Payload = { kind: 'empty' },
-): Message => {
-  const entries = terms.map((of, index): Entry => ({ index: previousIndex + index + 1, term: of, payload }))
-  return { from: 'b', to: 'a', term, kind: 'append', previousIndex, previousTerm, entries, commitIndex }
+interface Append {
+  readonly term: number
+  /** The entry that the new ones follow. @defaultValue the start of the log */
+  readonly previous?: { readonly index: number; readonly term: number }
+  /** The term of each new entry. */
+  readonly entryTerms?: readonly number[]
+  readonly commitIndex?: number
+  /** What each new entry holds. */
+  readonly payload?: Payload
+}
+
+/** An append from the leader b to the member a. */
+export const append = ({ term, previous = { index: 0, term: 0 }, entryTerms = [], commitIndex = 0, payload = { kind: 'empty' } }: Append): Message => {
+  const entries = entryTerms.map((of, index): Entry => ({ index: previous.index + index + 1, term: of, payload }))
+  return { from: 'b', to: 'a', term, kind: 'append', previousIndex: previous.index, previousTerm: previous.term, entries, commitIndex }
 }
 
 /** @param admissionNumber - Set for a member that is not admitted yet. */

@@ -238,13 +238,18 @@ export class SnapshotCustody {
         // The transfer before it may have taken hours.
         const transfer = this.#due().find((one) => one.workload === workload)
         if (transfer === undefined || (migrator.isBusy() && !isUrgent)) continue
-        const former = this.#obstacles.get(workload)
-        const { failures = 0, retryAtMs = 0 } = (isDeepStrictEqual(former?.transfer, transfer) && former) || {}
+        const { failures, retryAtMs } = this.#attemptsOf(transfer)
         const refusal = this.#whyNotTo(transfer)
         if (refusal !== undefined) this.#note({ transfer, reason: refusal, isProblem: false, failures: 0, retryAtMs: 0 })
         else if (isUrgent || clock.monotonicMs() >= retryAtMs) await this.#transfer(transfer, failures)
       }
     })
+  }
+
+  /** How often this very transfer has failed, and when it may be tried again. Another target or other snapshots start from zero. */
+  #attemptsOf(transfer: Transfer): Pick<Obstacle, 'failures' | 'retryAtMs'> {
+    const obstacle = this.#obstacles.get(transfer.workload)
+    return obstacle && isDeepStrictEqual(obstacle.transfer, transfer) ? obstacle : { failures: 0, retryAtMs: 0 }
   }
 
   #whyNotTo({ to, workload }: Transfer): string | undefined {

@@ -84,14 +84,21 @@ export class FormerStates implements Disposable {
 
   /** Deletes what is too old or no longer fits, and sends the owner what it should have. A failure is tried again at the next sweep. */
   review(id: WorkloadId, signal: AbortSignal): void {
-    const { logger, ownership, self, settled } = this.#parts
-    const grant = ownership.known(id)
-    const here = settled(id)
-    for (const [path, state] of this.#statesOf(id)) {
-      const isUseless = this.#hasExpired(state) || grant?.ended !== undefined || (here !== undefined && this.#find(here)?.path !== path)
-      const work = isUseless ? this.#remove(path) : grant && grant.owner !== self ? this.#send(path, grant.owner, signal) : undefined
-      work?.catch((error: unknown) => logger.debug({ workload: id, error }, 'the state from before an upgrade stays here for now'))
-    }
+    for (const [path, state] of this.#statesOf(id))
+      this.#removeOrSend(path, state, signal).catch((error: unknown) =>
+        this.#parts.logger.debug({ workload: id, error }, 'the state from before an upgrade stays here for now'),
+      )
+  }
+
+  async #removeOrSend(path: string, state: FormerState, signal: AbortSignal): Promise<void> {
+    const { ownership, self, settled } = this.#parts
+    const grant = ownership.known(state.workload)
+    const running = settled(state.workload)
+    const isSuperseded = running !== undefined && this.#find(running)?.path !== path
+    const isObsolete = this.#hasExpired(state) || grant?.ended !== undefined || isSuperseded
+    const hasOtherOwner = grant !== undefined && grant.owner !== self
+    if (isObsolete) await this.#remove(path)
+    else if (hasOtherOwner) await this.#send(path, grant.owner, signal)
   }
 
   /** @throws `ERR_CORE_NO_FORMER_STATE` */

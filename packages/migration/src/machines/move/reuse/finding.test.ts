@@ -56,7 +56,7 @@ test("the encoder's image takes a small guest whole, of a large one only small r
     const chunks = Array.from({ length: roundMib }, (_, mib) =>
       new Uint32Array(MIB_PAGES).map((__, page) => (firstMib + mib) * MIB_PAGES + page),
     )
-    return chunks.filter((pages) => !image.passes(pages)).length
+    return chunks.filter((pages) => image.admit(pages) === 'kept').length
   }
   const small = new BoundedImage(1 << 20, 600 * 2 ** 20)
   const large = new BoundedImage(1 << 20, 2 ** 31)

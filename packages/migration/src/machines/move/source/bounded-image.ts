@@ -34,20 +34,23 @@ export class BoundedImage {
     this.#hasGap = true
   }
 
-  /** Whether these pages must stay out of the image. */
-  passes(pages: Uint32Array): boolean {
-    if (pages.length === 0) return false
-    // The codec learns of a gap only from a chunk that passes.
-    const mustPass = this.#hasGap && (this.isWhole || !this.#isSmallRound)
+  /** Counts the pages as part of the image if they fit. Otherwise they bypass it, and it can no longer become a baseline. */
+  admit(pages: Uint32Array): 'kept' | 'bypassed' {
+    if (pages.length === 0) return 'kept'
+    // The codec learns of a gap only from a chunk that bypasses the image, so even a small round begins with one.
+    if (this.#hasGap && (this.isWhole || !this.#isSmallRound)) return this.#bypass()
     const isNew = (page: number): boolean => ((this.#isKept[page >>> 3] ?? 0) & (1 << (page & 7))) === 0
-    const newBytes = mustPass ? 0 : pages.filter(isNew).length * PAGE_BYTES
-    if (mustPass || (newBytes > 0 && this.#keptBytes + newBytes > IMAGE_BYTES - (this.#isSmallRound ? 0 : SMALL_ROUND_BYTES))) {
-      this.isWhole = false
-      this.#hasGap = true
-      return true
-    }
+    const newBytes = pages.filter(isNew).length * PAGE_BYTES
+    const limitBytes = this.#isSmallRound ? IMAGE_BYTES : IMAGE_BYTES - SMALL_ROUND_BYTES
+    if (newBytes > 0 && this.#keptBytes + newBytes > limitBytes) return this.#bypass()
     this.#keptBytes += newBytes
     for (const page of pages) this.#isKept[page >>> 3] = (this.#isKept[page >>> 3] ?? 0) | (1 << (page & 7))
-    return false
+    return 'kept'
+  }
+
+  #bypass(): 'bypassed' {
+    this.isWhole = false
+    this.#hasGap = true
+    return 'bypassed'
   }
 }

@@ -85,7 +85,7 @@ export class MemoryExport implements Disposable {
     if (chunk.kind === 'round') this.#image?.expect(chunk.remainingBytes)
     if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return yield chunk
     if (this.#named?.hasFound) this.#image?.noteGap()
-    yield { ...chunk, isPassing: this.#image?.passes(chunk.pages) ?? false }
+    yield { ...chunk, isPassing: this.#image?.admit(chunk.pages) === 'bypassed' }
   }
 
   /** Yields the next pages, if there are any. Those that are owed come first. */

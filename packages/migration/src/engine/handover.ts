@@ -118,7 +118,7 @@ export class Handover {
 
   async #askOutcome({ epoch, workload }: Grant): Promise<Outcome | undefined> {
     const { closing, logger, requestClient } = this.#context
-    const question = { question: 'outcome', workload, epoch }
+    const question = { question: 'outcome', workload, epoch } as const
     try {
       return parseOutcome(await requestClient.request(this.#to, question, { timeoutMs: OUTCOME_TIMEOUT_MS, signal: closing }))
     } catch (error) {

@@ -15,7 +15,7 @@ import {
 } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
-import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
+import { isDurable, type Outcome, type PrepareAnswer } from './migration-messages.js'
 import { decodePipeRun, PIPE_EXTENSION } from './pages/pipe-frame.js'
 import { readFrames } from './pages/state-framing.js'
 import type { PipeReceiver } from './pipe-receiver.js'
@@ -95,8 +95,8 @@ export class IncomingMigration {
     this.finished = this.outcome.then(() => undefined)
   }
 
-  get baselines(): readonly string[] {
-    return heldBy(this.#context, { manifest: this.manifest, target: this.#target, pipe: this.#pipe })
+  get prepareAnswer(): PrepareAnswer {
+    return prepareAnswerOf(this.#context, { manifest: this.manifest, target: this.#target, pipe: this.#pipe })
   }
 
   get takenFrames(): number {
@@ -290,13 +290,13 @@ export class IncomingMigration {
   }
 }
 
-/** The states of a workload that this node has already. Sources that do not know the entry for a former state ignore it. */
-export function heldBy(
+/** Lists what this node has of a workload already, and the extensions of its driver and its engine. */
+export function prepareAnswerOf(
   { codec }: MigrationContext,
   { manifest, pipe, target }: Pick<IncomingParts, 'manifest' | 'pipe'> & { readonly target: WorkloadTarget | undefined },
-): readonly string[] {
+): PrepareAnswer {
   const own = [...(pipe && target?.sink ? [PIPE_EXTENSION] : []), ...(target?.replies ? [REPLY_EXTENSION] : [])]
-  return statesHeld(codec.baselines(manifest.workload), target?.former, [...(target?.extensions ?? []), ...own])
+  return { baselines: codec.baselines(manifest.workload), keptState: target?.former, extensions: [...(target?.extensions ?? []), ...own] }
 }
 
 function reasonOf(error: unknown): string {

@@ -9,14 +9,22 @@ import {
   type WorkloadManifest,
   type WorkloadTarget,
 } from '@dwcp/interface'
-import { type DurableArrivalTarget, heldBy, IncomingMigration, type IncomingWorkload, type StateReceiver } from './incoming-migration.js'
+import {
+  type DurableArrivalTarget,
+  IncomingMigration,
+  type IncomingWorkload,
+  prepareAnswerOf,
+  type StateReceiver,
+} from './incoming-migration.js'
 import { IncomingPrefetch } from './incoming-prefetch.js'
 import type { MigrationContext } from './migration-context.js'
 import {
+  encodePrepareAnswer,
   isDurable,
   type MigrationQuestion,
   type Outcome,
   outcomeOf,
+  type PrepareAnswer,
   parseMigrationQuestion,
   type Whereabouts,
 } from './migration-messages.js'
@@ -47,7 +55,7 @@ interface Preparing {
   readonly from: NodeId
   readonly isStandby: boolean
   /** What the target will probably answer. It resolves to undefined if the target does not say so ahead of time. */
-  readonly preview: PromiseWithResolvers<{ readonly have: readonly string[] } | undefined>
+  readonly preview: PromiseWithResolvers<PrepareAnswer | undefined>
   /** Resolves when the target has been prepared, or freed again. */
   readonly finished: Promise<void>
   cancel(reason: unknown): void
@@ -108,12 +116,14 @@ export class IncomingMigrations {
       case 'prepare':
       case 'standby':
         this.#context.closing.throwIfAborted()
-        return this.#prepare(principal, question)
+        return encodePrepareAnswer(await this.#prepare(principal, question))
       case 'prefetch':
         this.#context.closing.throwIfAborted()
-        return this.#prefetch(principal, question)
-      case 'preview':
-        return (await findIn(this.#preparing.values(), from, question.migration).preview.promise) ?? {}
+        return encodePrepareAnswer(await this.#prefetch(principal, question))
+      case 'preview': {
+        const preview = await findIn(this.#preparing.values(), from, question.migration).preview.promise
+        return preview ? encodePrepareAnswer(preview) : {}
+      }
       case 'taken':
         return findIn(this.#incoming.values(), from, question.migration).takenFrames
       case 'sync':
@@ -166,11 +176,11 @@ export class IncomingMigrations {
     return {}
   }
 
-  async #prepare(principal: Principal, question: PrepareQuestion): Promise<unknown> {
+  async #prepare(principal: Principal, question: PrepareQuestion): Promise<PrepareAnswer> {
     const { migration, manifest } = question
     const from = principal.nodeId
     const older = this.#incoming.get(manifest.workload)
-    if (older?.from === from && older.migration === migration) return { have: older.baselines }
+    if (older?.from === from && older.migration === migration) return older.prepareAnswer
     const pipe = PipeReceiver.open(this.#context, from, migration)
     try {
       if (older?.from === from) {
@@ -184,7 +194,7 @@ export class IncomingMigrations {
     }
   }
 
-  #begin(principal: Principal, question: PrepareQuestion, pipe: PipeReceiver | undefined): Promise<unknown> {
+  #begin(principal: Principal, question: PrepareQuestion, pipe: PipeReceiver | undefined): Promise<PrepareAnswer> {
     const { migration, epoch, manifest } = question
     const from = principal.nodeId
     const { workload } = manifest
@@ -196,7 +206,7 @@ export class IncomingMigrations {
           ? await durableTarget({ workload, epoch, owner: from, active: true }, manifest.kind)
           : driver.target()
       const onLikely = (): void =>
-        this.#preparing.get(workload)?.preview.resolve({ have: heldBy(this.#context, { manifest, target, pipe }) })
+        this.#preparing.get(workload)?.preview.resolve(prepareAnswerOf(this.#context, { manifest, target, pipe }))
       await prepareTarget(target, manifest, signal, onLikely)
       const parts = { migration, from, manifest, target, pipe, isStandby }
       const incoming = new IncomingMigration(this.#context, parts, epoch, this.#options.onIncoming)
@@ -204,11 +214,14 @@ export class IncomingMigrations {
       this.#incoming.set(workload, incoming)
       this.#uninformed.add(incoming)
       void incoming.finished.then(() => this.#incoming.get(workload) === incoming && this.#incoming.delete(workload))
-      return { have: incoming.baselines }
+      return incoming.prepareAnswer
     })
   }
 
-  #prefetch(principal: Principal, { manifest, migration, name }: Extract<MigrationQuestion, { question: 'prefetch' }>): Promise<unknown> {
+  #prefetch(
+    principal: Principal,
+    { manifest, migration, name }: Extract<MigrationQuestion, { question: 'prefetch' }>,
+  ): Promise<PrepareAnswer> {
     const { workload } = manifest
     return this.#admit({ migration, isStandby: false }, { manifest, isPrefetch: true, principal }, async (driver, signal) => {
       const { durableTarget } = this.#options
@@ -223,7 +236,7 @@ export class IncomingMigrations {
       onAbort(target?.abandoned, () => prefetch.cancel(target?.abandoned?.reason))
       this.#prefetches.set(workload, prefetch)
       void prefetch.finished.then(() => this.#prefetches.delete(workload))
-      return { have: prefetch.baselines }
+      return prefetch.prepareAnswer
     })
   }
 

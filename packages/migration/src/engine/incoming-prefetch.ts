@@ -1,7 +1,8 @@
 import { untilAborted } from '@dwcp/base'
 import { type Decoder, type Digest, DwcpError, type NodeId, type StateChunk, type WorkloadTarget } from '@dwcp/interface'
-import { heldBy, type IncomingParts } from './incoming-migration.js'
+import { type IncomingParts, prepareAnswerOf } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
+import type { PrepareAnswer } from './migration-messages.js'
 import { sendReplies } from './replies.js'
 
 interface PrefetchParts extends Omit<IncomingParts, 'isStandby' | 'pipe' | 'target'> {
@@ -36,8 +37,8 @@ export class IncomingPrefetch {
       .catch((error: unknown) => logger.error({ workload: parts.manifest.workload, error }, 'the target of a prefetch could not be freed'))
   }
 
-  get baselines(): readonly string[] {
-    return heldBy(this.#context, this.#parts)
+  get prepareAnswer(): PrepareAnswer {
+    return prepareAnswerOf(this.#context, this.#parts)
   }
 
   heard(): void {

@@ -1,5 +1,6 @@
 import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
 import type { LeftBaselines } from './left-baselines.js'
+import type { MigrationQuestion } from './migration-messages.js'
 import type { AwaitedReplies } from './replies.js'
 import type { RequestClient } from './request-client.js'
 
@@ -33,7 +34,7 @@ export interface MigrationContext {
   readonly pipedFrom: WeakMap<object, NodeId>
   readonly leftBaselines: LeftBaselines
   readonly replies: AwaitedReplies
-  readonly requestClient: RequestClient
+  readonly requestClient: RequestClient<MigrationQuestion>
   readonly clock: Clock
   readonly logger: Logger
   /** Aborted when the node closes. */

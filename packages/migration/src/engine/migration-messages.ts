@@ -27,27 +27,36 @@ export function isDurable({ requires }: WorkloadManifest): boolean {
   return 'durable' in requires
 }
 
-/** The most baselines that a target names to a source. */
-const MAX_BASELINES = 64
-
-/** With this before its digest, a target names among its baselines the state of the workload that it still has from when it left. */
-export const FORMER = 'former-'
-
-/** An extension of a target's format is named as a former state that never was, since earlier sources refuse any further field. */
-const EXTENSION = /^former-with-([a-z]{1,16}):0{8}$/
-
-/** What a target names to a source: its baselines of a workload, newest first, and the entries for its former state and its extensions. */
-export function statesHeld(
-  baselines: readonly Digest[],
-  former: Digest | undefined,
-  extensions: readonly string[] = [],
-): readonly string[] {
-  const others = [...(former === undefined ? [] : [FORMER + former]), ...extensions.map((name) => `${FORMER}with-${name}:00000000`)]
-  return [...baselines.slice(0, MAX_BASELINES - others.length), ...others]
+/** The answer to `prepare`, `standby`, `preview` and `prefetch`: what the target has of the workload already, and what it can do. */
+export interface PrepareAnswer {
+  /** The baselines of the workload, newest first. */
+  readonly baselines: readonly Digest[]
+  /** The state of the memory or the disks that the workload has left there, if the target still has them. */
+  readonly keptState: Digest | undefined
+  readonly extensions: readonly string[]
 }
 
-export function extensionsIn(states: readonly string[]): readonly string[] {
-  return states.flatMap((state) => EXTENSION.exec(state)?.[1] ?? [])
+// On the wire, all of that is one list of digests, since a source of 3.4.0 refuses an answer with any other field. The kept state has a
+// prefix, and each extension is written as a kept state that never existed.
+const MAX_DIGESTS = 64
+const KEPT_PREFIX = 'former-'
+const EXTENSION = /^former-with-([a-z]{1,16}):0{8}$/
+const parseDigests = parserOf(v.strictObject({ have: v.pipe(v.array(DigestSchema), v.maxLength(MAX_DIGESTS)) }))
+
+export function encodePrepareAnswer({ baselines, extensions, keptState }: PrepareAnswer): { readonly have: readonly string[] } {
+  const kept = [...(keptState === undefined ? [] : [keptState]), ...extensions.map((name) => `with-${name}:00000000`)]
+  return { have: [...baselines.slice(0, MAX_DIGESTS - kept.length), ...kept.map((state) => KEPT_PREFIX + state)] }
+}
+
+export function parsePrepareAnswer(value: unknown): PrepareAnswer | undefined {
+  const have = parseDigests(value)?.have
+  if (have === undefined) return undefined
+  const kept = have.find((entry) => entry.startsWith(KEPT_PREFIX) && !EXTENSION.test(entry))?.slice(KEPT_PREFIX.length)
+  return {
+    baselines: have.filter((entry) => !entry.startsWith(KEPT_PREFIX)),
+    keptState: v.is(DigestSchema, kept) ? kept : undefined,
+    extensions: have.flatMap((entry) => EXTENSION.exec(entry)?.[1] ?? []),
+  }
 }
 
 export type Outcome =
@@ -122,9 +131,6 @@ export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
     v.strictObject({ question: v.literal('heard'), workload: Name }),
     v.strictObject({ question: v.literal('cancel'), migration: Name }),
   ]),
-)
-export const parsePrepared: Parser<{ readonly have: readonly Digest[] }> = parserOf(
-  v.strictObject({ have: v.pipe(v.array(DigestSchema), v.maxLength(MAX_BASELINES)) }),
 )
 export const parseOutcome: Parser<Outcome> = parserOf(
   v.variant('outcome', [

@@ -231,7 +231,7 @@ export class OutgoingMigration {
   }
 
   async #prepare(grant: Grant, manifest: WorkloadManifest, migration: string, signal: AbortSignal): Promise<PreparedTarget> {
-    const question = { question: this.#standby ? 'standby' : 'prepare', migration, epoch: grant.epoch, manifest }
+    const question = { question: this.#standby ? 'standby' : 'prepare', migration, epoch: grant.epoch, manifest } as const
     try {
       const held = await prepareTarget(this.#context, this.to, { workload: this.#parts.workload, question, signal })
       return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest), prepared: Promise.resolve() }
@@ -254,7 +254,7 @@ export class OutgoingMigration {
   ): Promise<PreparedTarget> {
     const { workload } = this.#parts
     if (workload.timing === undefined) return prepared
-    const asked = { workload, question: { question: 'preview', migration }, signal }
+    const asked = { workload, question: { question: 'preview', migration }, signal } as const
     // Older versions do not know the question.
     const [held, hasLanes] = await Promise.all([askHeldStates(this.#context, this.to, asked).catch(() => undefined), lanes.opensEarly])
     const canBegin = held !== undefined && (hasLanes || held.extensions.includes(REPLY_EXTENSION))
@@ -361,7 +361,7 @@ export class OutgoingMigration {
   /** This only shortens the pause, so a failure is ignored. If it matters, the target rejects the state too. */
   async #sync(migration: string, frames: number, signal: AbortSignal): Promise<void> {
     const { limits, requestClient } = this.#context
-    const question = { question: 'sync', migration, frames }
+    const question = { question: 'sync', migration, frames } as const
     const timeoutMs = limits.stallTimeoutMs * (this.#parts.workload.timing?.patience ?? 1)
     await requestClient.request(this.to, question, { timeoutMs, signal }).catch(() => undefined)
   }

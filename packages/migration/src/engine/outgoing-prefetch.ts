@@ -24,7 +24,7 @@ export async function sendPrefetch(
   const migration = randomUUID()
   // The pages are read at different times and are no state of the workload, so the prefetch itself names them.
   const name: Digest = `sha-256:${createHash('sha256').update(migration).digest('hex')}`
-  const question = { question: 'prefetch', migration, name, manifest }
+  const question = { question: 'prefetch', migration, name, manifest } as const
   const { baselines, extensions, knownState } = await prepareTarget(context, to, { workload, question, signal }).catch((error: unknown) => {
     if (!isRefusal(error, 'ERR_MIGRATION_PROTOCOL')) throw error
     throw new DwcpError('ERR_MIGRATION_REFUSED', `${to} has a version without prefetching: upgrade that node first`, { cause: error })

@@ -1,6 +1,6 @@
 import { type Digest, DwcpError, type NodeId, type Workload } from '@dwcp/interface'
 import { type MigrationContext, OUTCOME_TIMEOUT_MS } from './migration-context.js'
-import { extensionsIn, FORMER, parsePrepared } from './migration-messages.js'
+import { type MigrationQuestion, parsePrepareAnswer } from './migration-messages.js'
 
 /** What a target has of a workload already. */
 export interface HeldStates {
@@ -14,7 +14,7 @@ export interface HeldStates {
 
 interface Asked {
   readonly workload: Workload
-  readonly question: { readonly migration: string }
+  readonly question: Extract<MigrationQuestion, { question: 'prepare' | 'standby' | 'preview' | 'prefetch' }>
   readonly signal: AbortSignal
 }
 
@@ -32,15 +32,14 @@ export async function prepareTarget(context: MigrationContext, to: NodeId, asked
 /** Asks a question whose answer is that to `prepare`. */
 export async function askHeldStates(context: MigrationContext, to: NodeId, { workload, question, signal }: Asked): Promise<HeldStates> {
   const timeoutMs = context.limits.prepareTimeoutMs * (workload.timing?.patience ?? 1)
-  const answer = parsePrepared(await context.requestClient.request(to, question, { timeoutMs, signal }))
+  const answer = parsePrepareAnswer(await context.requestClient.request(to, question, { timeoutMs, signal }))
   if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${to} sent an answer that this version does not know`)
-  const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && answer.have.some((each) => each === FORMER + digest)
-  const { arrivedAs, knownStates } = workload
+  const { baselines, extensions, keptState } = answer
   return {
-    baselines: answer.have.filter((digest) => !digest.startsWith(FORMER)),
-    since: isHeld(arrivedAs) ? arrivedAs : undefined,
-    knownState: knownStates?.find(isHeld),
-    extensions: extensionsIn(answer.have),
+    baselines,
+    since: workload.arrivedAs === keptState ? keptState : undefined,
+    knownState: workload.knownStates?.find((state) => state === keptState),
+    extensions,
   }
 }
 

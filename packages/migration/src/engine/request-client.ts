@@ -9,9 +9,9 @@ import { parserOf, Reason } from './parser.js'
  * responder answers it once and repeats that answer while it remembers it; after that it works the answer out again, so the same
  * question must get the same answer.
  */
-export interface RequestClient extends Disposable {
+export interface RequestClient<Question = unknown> extends Disposable {
   /** Rejects with `ERR_MIGRATION_UNANSWERED` (retryable) after `timeoutMs`, or with `signal.reason`. */
-  request(to: NodeId, question: unknown, options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<unknown>
+  request(to: NodeId, question: Question, options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<unknown>
 }
 
 export interface RequestClientOptions {

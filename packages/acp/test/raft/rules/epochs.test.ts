@@ -51,7 +51,8 @@ test('a seal is refused if the next epoch would depend on members that are not a
 test('a member stops if it ended the previous epoch in another state than the majority', () => {
   const snapshot = { index: 9, term: 0, configuration: group(['a', 'b', 'c']) }
   const raft = new Raft('a', { term: 0, vote: undefined, recoveryNumber: 5, bootstrapId: 5, snapshot, entries: [] }, 1)
-  const first = (admissionNumber: number) => append({ term: 1, previous: { index: 9, term: 0 }, entryTerms: [1], payload: { kind: 'admission', admissionNumber } })
+  const first = (admissionNumber: number) =>
+    append({ term: 1, previous: { index: 9, term: 0 }, entryTerms: [1], payload: { kind: 'admission', admissionNumber } })
   expect(() => raft.step(first(6))).toThrow('was not that of the others')
   expect(() => raft.step(first(5))).not.toThrow()
 })
@@ -70,7 +71,11 @@ test('at the start of an epoch a campaign is soon repeated, ever more slowly, un
   expect(Math.min(...waits.slice(5))).toBeGreaterThanOrEqual(1000)
   const led = begin()
   led.tick(60_000)
-  led.step({ ...append({ term: 1, previous: { index: 9, term: 0 }, entryTerms: [1], payload: { kind: 'admission', admissionNumber: 5 } }), from: 'a', to: 'b' })
+  led.step({
+    ...append({ term: 1, previous: { index: 9, term: 0 }, entryTerms: [1], payload: { kind: 'admission', admissionNumber: 5 } }),
+    from: 'a',
+    to: 'b',
+  })
   expect(campaignsOf(led)[0]).toBeGreaterThanOrEqual(1000)
 })
 

@@ -25,14 +25,20 @@ test('only a leader takes proposals', () => {
 
 test('a follower refuses entries if it does not have the one before them, or has it of another term', () => {
   const stage = alone([1, 1])
-  expect(stage.tell(append({ term: 3, previous: { index: 3, term: 2 }, entryTerms: [3] }))).toMatchObject([{ kind: 'append-rejected', previousIndex: 3, hintIndex: 2, hintTerm: 1 }])
-  expect(stage.tell(append({ term: 3, previous: { index: 2, term: 2 }, entryTerms: [3] }))).toMatchObject([{ kind: 'append-rejected', previousIndex: 2 }])
+  expect(stage.tell(append({ term: 3, previous: { index: 3, term: 2 }, entryTerms: [3] }))).toMatchObject([
+    { kind: 'append-rejected', previousIndex: 3, hintIndex: 2, hintTerm: 1 },
+  ])
+  expect(stage.tell(append({ term: 3, previous: { index: 2, term: 2 }, entryTerms: [3] }))).toMatchObject([
+    { kind: 'append-rejected', previousIndex: 2 },
+  ])
   expect(termsOf(stage.actor('a').raft)).toEqual([1, 1])
 })
 
 test('an entry of another term goes, and all behind it', () => {
   const stage = alone([1, 1, 1, 1])
-  expect(stage.tell(append({ term: 2, previous: { index: 1, term: 1 }, entryTerms: [2] }))).toMatchObject([{ kind: 'append-reply', index: 2 }])
+  expect(stage.tell(append({ term: 2, previous: { index: 1, term: 1 }, entryTerms: [2] }))).toMatchObject([
+    { kind: 'append-reply', index: 2 },
+  ])
   expect(termsOf(stage.actor('a').raft)).toEqual([1, 2])
   expect(stage.actor('a').disk.entries.map(({ term }) => term)).toEqual([1, 2])
 })
@@ -46,7 +52,11 @@ test('an append that comes late or twice takes nothing away, and acknowledges no
 test('a member that has committed something else than its leader stops', () => {
   const stage = alone([1, 1])
   stage.tell(append({ term: 2, previous: { index: 2, term: 1 }, commitIndex: 2 }))
-  for (const message of [append({ term: 3, previous: { index: 2, term: 2 } }), append({ term: 3, previous: { index: 1, term: 1 }, entryTerms: [2] })]) expect(() => stage.tell(message)).toThrow('different groups')
+  for (const message of [
+    append({ term: 3, previous: { index: 2, term: 2 } }),
+    append({ term: 3, previous: { index: 1, term: 1 }, entryTerms: [2] }),
+  ])
+    expect(() => stage.tell(message)).toThrow('different groups')
 })
 
 test('a follower commits what the leader has committed, as far as it knows its log to be the same', () => {

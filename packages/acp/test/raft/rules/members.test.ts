@@ -84,7 +84,14 @@ test.each([
   { from: ['b', 'd'], isElected: true },
 ])('while the old and the new voters decide, a and $from elect: $isElected', ({ from, isElected }) => {
   const stage = alone([1])
-  stage.tell(append({ term: 1, previous: { index: 1, term: 1 }, entryTerms: [1], payload: { kind: 'configuration', configuration: stateOf(joint) } }))
+  stage.tell(
+    append({
+      term: 1,
+      previous: { index: 1, term: 1 },
+      entryTerms: [1],
+      payload: { kind: 'configuration', configuration: stateOf(joint) },
+    }),
+  )
   stage.pass('a', 2 * TIMEOUT_MS)
   for (const isPreVote of [true, false])
     for (const one of from) stage.tell({ from: one, to: 'a', term: 2, kind: 'vote-reply', isGranted: true, isPreVote })
@@ -95,7 +102,16 @@ test('a new leader finishes the change that the old one began, once it is commit
   const stage = new Stage()
   for (const id of ['a', 'b', 'c', 'd', 'e']) {
     stage.add(id, { voters: ['a', 'b', 'c'], log: [1] })
-    stage.tell({ ...append({ term: 1, previous: { index: 1, term: 1 }, entryTerms: [1], payload: { kind: 'configuration', configuration: stateOf(joint) } }), from: 'z', to: id })
+    stage.tell({
+      ...append({
+        term: 1,
+        previous: { index: 1, term: 1 },
+        entryTerms: [1],
+        payload: { kind: 'configuration', configuration: stateOf(joint) },
+      }),
+      from: 'z',
+      to: id,
+    })
     stage.restart(id)
   }
   stage.messages = []

@@ -41,7 +41,13 @@ interface Append {
 }
 
 /** An append from the leader b to the member a. */
-export const append = ({ term, previous = { index: 0, term: 0 }, entryTerms = [], commitIndex = 0, payload = { kind: 'empty' } }: Append): Message => {
+export const append = ({
+  term,
+  previous = { index: 0, term: 0 },
+  entryTerms = [],
+  commitIndex = 0,
+  payload = { kind: 'empty' },
+}: Append): Message => {
   const entries = entryTerms.map((of, index): Entry => ({ index: previous.index + index + 1, term: of, payload }))
   return { from: 'b', to: 'a', term, kind: 'append', previousIndex: previous.index, previousTerm: previous.term, entries, commitIndex }
 }

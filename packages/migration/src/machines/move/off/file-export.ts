@@ -8,10 +8,11 @@ import { type MappedRange, mapImage } from '../../disks/image-map.js'
 import { machineError } from '../../errors.js'
 import type { DiskRange } from '../../stream/nbd-client.js'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
-import type { Reused } from '../reuse/notes.js'
+import { encodeMessage, type PlacedRange, type View } from '../reuse/messages.js'
+import { bytesIn, inFile, type Reused } from '../reuse/notes.js'
+import { parseFileReply } from '../reuse/replies.js'
 import { FILL_BYTES, joined, lackingOf } from '../reuse/seed-image.js'
 import { VARIABLES } from './carried-files.js'
-import { bytesIn, copyNote, fileNote, inFile, type PlacedRange, type View } from './file-notes.js'
 
 /** A file that travels, with its place in the list of files and in their region. */
 export interface CarriedFile {
@@ -80,11 +81,11 @@ export class FileExport implements AsyncDisposable {
 
   /** The target copies each batch while the one before it is compared here. */
   async *#compare(target: ExportTarget, view: View, all: AsyncIterable<PlacedRange>): Chunks {
-    yield fileNote(this.#carried.index, view)
-    if ((await target.reply())[0] !== 1) return
+    yield encodeMessage({ type: 'file', index: this.#carried.index, view })
+    if (!parseFileReply(await target.reply()).hasSeedImage) return
     let asked: readonly PlacedRange[] | undefined
     for await (const ranges of batchesOf(all, FILL_BYTES)) {
-      yield copyNote(ranges)
+      yield encodeMessage({ type: 'copy', ranges })
       const former = asked
       asked = ranges
       if (former !== undefined && !(yield* this.#sendLacking(target, former))) break

@@ -26,6 +26,7 @@ import { KIND } from '../../running/machine.js'
 import { PAGE_BYTES, regionOf } from '../../stream/stream-format.js'
 import { createTransferDigest } from '../../stream/transfer-digest.js'
 import { mediaRequirements, requirementsOf } from '../requirements.js'
+import { encodeMessage } from '../reuse/messages.js'
 import { EXTENSION, noneReused, targetWith } from '../reuse/notes.js'
 import { cannotMove, findDrives, requireWholeDisk, withDisksAmong } from './carried-files.js'
 import { type CarriedFile, FileExport } from './file-export.js'
@@ -160,7 +161,7 @@ export class OffMachine implements HostedWorkload {
   }
 
   async *#read({ files }: Cargo, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
-    yield { kind: 'opaque', bytes: Buffer.from(randomUUID()) }
+    yield encodeMessage({ type: 'opening', baseState: undefined })
     const target = targetWith(control, EXTENSION.notes)
     const reused = noneReused()
     this.reusedBytes = reused

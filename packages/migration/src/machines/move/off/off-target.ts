@@ -20,6 +20,7 @@ import { asideOf } from '../../primary/linked-disks.js'
 import { asSent } from '../../recorded-settings.js'
 import { createTransferDigest } from '../../stream/transfer-digest.js'
 import { requireSameDefinition, requireSameMedia } from '../requirements.js'
+import { parseMessage } from '../reuse/messages.js'
 import { invalid } from '../reuse/notes.js'
 import { seedImagesOf } from '../reuse/seed-image.js'
 import { hasCopyOf } from '../target/arrival-disks.js'
@@ -150,9 +151,14 @@ export class OffTarget implements HostingTarget {
     const takeConsole = consoleReceiver(this.#staging)
     for await (const chunk of chunks) {
       digest.add(chunk)
-      takeConsole(chunk)
-      await this.#staged.take(chunk)
-      if (chunk.kind === 'final') theirs = chunk.digest
+      if (chunk.kind === 'pages') await this.#staged.write(chunk)
+      else if (chunk.kind === 'final') theirs = chunk.digest
+      else if (chunk.kind === 'opaque') {
+        const message = parseMessage(chunk.bytes, 'opening')
+        if (message.type === 'console') takeConsole(message.output)
+        else if (message.type === 'file' || message.type === 'copy') await this.#staged.answer(message)
+        else if (message.type !== 'opening') throw invalid(`a machine that is off has no message "${message.type}"`)
+      }
     }
     this.#staged.replies.end()
     await this.#staged.closeSeedImage()

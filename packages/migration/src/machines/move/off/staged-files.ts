@@ -1,12 +1,13 @@
 import { type FileHandle, open } from 'node:fs/promises'
-import { AsyncQueue, type ByteReader, writeAll } from '@dwcp/base'
-import type { PageSink, StateChunk } from '@dwcp/interface'
+import { AsyncQueue, writeAll } from '@dwcp/base'
+import type { PageSink } from '@dwcp/interface'
 import { fileSink } from '@dwcp/native-rdma/pipe'
 import { fileRefusal } from '../../../engine/pages/file-refusal.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
-import { invalid, readNote } from '../reuse/notes.js'
-import { NO_SEED_IMAGE, type OpenSeedImage, openSeedImage, type Piece, type SeedImage } from '../reuse/seed-image.js'
-import { inFile, readCopyNote, VIEWS, type View } from './file-notes.js'
+import type { MessageOf, View } from '../reuse/messages.js'
+import { bytesIn, inFile, invalid } from '../reuse/notes.js'
+import { encodeFileReply, encodeFillReply } from '../reuse/replies.js'
+import { FILL_BYTES, NO_SEED_IMAGE, type OpenSeedImage, openSeedImage, type Piece, type SeedImage } from '../reuse/seed-image.js'
 import { pagesOf } from './off-machine.js'
 
 /** A file that arrives. */
@@ -66,12 +67,22 @@ export class StagedFiles {
     return fileSink(file.fd, { firstPage, offsetBytes: 0, lengthBytes, isBlank }, fileRefusal)
   }
 
-  async take(chunk: StateChunk): Promise<void> {
-    if (chunk.kind === 'pages') return this.#write(chunk)
-    const { from, word } = readNote(chunk) ?? {}
-    if (from === undefined) return
-    if (word !== 'file' && word !== 'copy') throw invalid('it has a note of a machine that runs')
-    this.replies.push(await (word === 'file' ? this.#turnTo(from) : this.#copy(from)))
+  async write({ bytes, pages, placed }: PagesChunk): Promise<void> {
+    const named = this.#named
+    const isMisplaced = (page: number, index: number): boolean =>
+      named === undefined ? page !== this.#nextPage + index : page < named.firstPage || page >= named.firstPage + pagesOf(named.lengthBytes)
+    if (pages.some(isMisplaced)) throw invalid('its pages are out of order')
+    this.#nextPage += pages.length
+    for (let first = 0, end = 1; placed === undefined && first < pages.length; first = end++) {
+      const page = pages[first] ?? 0
+      while (pages[end] === page + end - first) end++
+      for (const part of this.#parts) await writeRun(part, page, bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES))
+    }
+    await this.#count(pages.length * PAGE_BYTES)
+  }
+
+  async answer(message: MessageOf<'file' | 'copy'>): Promise<void> {
+    this.replies.push(await (message.type === 'file' ? this.#selectFile(message) : this.#copy(message)))
     await this.replies.waitForRoom()
   }
 
@@ -85,7 +96,7 @@ export class StagedFiles {
     this.#seedImage = undefined
   }
 
-  /** Ends what {@link take} waits for. */
+  /** Ends what {@link answer} waits for. */
   abort(): void {
     this.#ended.abort()
     this.replies.fail(this.#ended.signal.reason)
@@ -96,20 +107,21 @@ export class StagedFiles {
     await Promise.all(this.#parts.splice(0).map(({ file }) => file.close()))
   }
 
-  async #turnTo(from: ByteReader): Promise<Uint8Array> {
-    const part = this.#parts[from.u8()]
-    const view = VIEWS[from.u8()]
-    if (part === undefined || view === undefined) throw invalid('it names a file that it does not have')
+  async #selectFile({ index, view }: MessageOf<'file'>): Promise<Uint8Array> {
+    const part = this.#parts[index]
+    if (part === undefined) throw invalid('it names a file that it does not have')
     this.#named = part
     await this.closeSeedImage()
     this.#seedImage = await openSeedImage(part.seedImages[view], this.#ended.signal)
-    return Uint8Array.of(Number(this.#seedImage !== undefined))
+    return encodeFileReply({ hasSeedImage: this.#seedImage !== undefined })
   }
 
-  async #copy(from: ByteReader): Promise<Uint8Array> {
+  async #copy({ ranges }: MessageOf<'copy'>): Promise<Uint8Array> {
     const part = this.#named
     if (part === undefined) throw invalid('it asks for blocks before it names their file')
-    const ranges = readCopyNote(from, part.lengthBytes)
+    if (ranges.some(({ fileOffsetBytes, lengthBytes }) => fileOffsetBytes + lengthBytes > part.lengthBytes))
+      throw invalid('its ranges lie outside of its files')
+    if (bytesIn(ranges) > FILL_BYTES) throw invalid('it asks for too many blocks at once')
     const write = async (pieces: readonly Piece[]): Promise<void> => {
       part.isBlank = false
       for (const piece of pieces) {
@@ -119,21 +131,7 @@ export class StagedFiles {
         await this.#count(at)
       }
     }
-    return (await this.#seedImage?.copy(ranges, write)) ?? NO_SEED_IMAGE
-  }
-
-  async #write({ bytes, pages, placed }: PagesChunk): Promise<void> {
-    const named = this.#named
-    const isMisplaced = (page: number, index: number): boolean =>
-      named === undefined ? page !== this.#nextPage + index : page < named.firstPage || page >= named.firstPage + pagesOf(named.lengthBytes)
-    if (pages.some(isMisplaced)) throw invalid('its pages are out of order')
-    this.#nextPage += pages.length
-    for (let first = 0, end = 1; placed === undefined && first < pages.length; first = end++) {
-      const page = pages[first] ?? 0
-      while (pages[end] === page + end - first) end++
-      for (const part of this.#parts) await writeRun(part, page, bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES))
-    }
-    await this.#count(pages.length * PAGE_BYTES)
+    return encodeFillReply((await this.#seedImage?.copy(ranges, write)) ?? NO_SEED_IMAGE)
   }
 
   async #count(writtenBytes: number): Promise<void> {

@@ -3,12 +3,8 @@ import { type FileHandle, open } from 'node:fs/promises'
 import type { ReferredPages } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 import { HINT_BYTES, type Hints, writeHints } from './hints.js'
+import { type DiskRow, MAX_ROWS } from './messages.js'
 import { CLUSTER_PAGES, offsetAt, pagesOfClusters, ROW_PAGES, readRows, tableOf, tablesOf, unhintedIn } from './page-source-file.js'
-
-export interface DiskRow {
-  readonly disk: number
-  readonly row: number
-}
 
 /** The rows of a machine's disks that are in use, and the hint of each of their places. */
 export interface DiskPlaces {
@@ -16,8 +12,6 @@ export interface DiskPlaces {
   readonly hints: Uint8Array
 }
 
-/** These are 32 GiB. The move waits for their index, which then takes up to 96 MiB. */
-export const MAX_ROWS = 64
 /** These are 128 MiB, which must be read. */
 const MAX_UNHINTED_CLUSTERS = 2048
 const ROW_BYTES = ROW_PAGES * HINT_BYTES

@@ -3,17 +3,16 @@ import { expect, test } from 'vitest'
 import { BoundedImage } from '../source/bounded-image.ts'
 import { LookingBudget } from './looking-budget.ts'
 import { presentPages } from './present-pages.ts'
-import { encodeHints, WantedPages } from './wanted-pages.ts'
+import { hintsMessage, WantedPages } from './wanted-pages.ts'
 
 const MIB_PAGES = 256
-const noteOf = (pages: number[], hints: Uint8Array[], after: number) =>
-  Buffer.concat(encodeHints(Uint32Array.from(pages), Buffer.concat(hints), after))
+const hinted = (pages: number[], hints: Uint8Array[], after: number) => hintsMessage(Uint32Array.from(pages), Buffer.concat(hints), after)
 
 test('each wanted page is found once, at the first place that has its hint and lies in the file', () => {
   const one = randomBytes(6)
   const two = randomBytes(6)
   const three = randomBytes(6)
-  const wanted = new WantedPages([noteOf([4, 9], [one, two], 0), noteOf([70_000, 70_001], [one, three], 9)])
+  const wanted = new WantedPages([hinted([4, 9], [one, two], 0), hinted([70_000, 70_001], [one, three], 9)])
   const found: number[][] = []
   wanted.match(
     Buffer.concat([two, randomBytes(6), one, two, one]),
@@ -25,7 +24,7 @@ test('each wanted page is found once, at the first place that has its hint and l
     [4, 8192],
     [9, 12_288],
   ])
-  expect(() => new WantedPages([Buffer.alloc(11)])).toThrow('cut off')
+  expect(() => new WantedPages([hinted([4, 4], [one, two], 0)])).toThrow('out of order')
 })
 
 test('pages that were only read are not looked at, and shared ones only where they may have content', () => {

@@ -3,7 +3,6 @@
 import { randomBytes } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { ExportTarget, PageSource, StateChunk } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages } from '@dwcp/native-rdma/pipe'
@@ -12,10 +11,11 @@ import { protocolError } from '../../../replication/messages.js'
 import { MAIN_BLOCK, PAGE_BYTES, type PagesChunk, type RamBlock } from '../../stream/stream-format.js'
 import { hintsOf } from './hints.js'
 import { LOOKING_THREADS, LookingBudget, pageRateOf } from './looking-budget.js'
-import { bytesOf, noteOf, numbersOf, type Reused, releaseRun } from './notes.js'
-import { REPLY } from './place-memory.js'
+import { encodeMessage, PLACE_KEY_BYTES } from './messages.js'
+import { bytesOf, numbersOf, type Reused, releaseRun } from './notes.js'
 import { anonymousSharing, presentPages } from './present-pages.js'
-import { encodeHints } from './wanted-pages.js'
+import { PAGE_ORIGINS, type PageRun, parsePlaceReply } from './replies.js'
+import { hintsMessage } from './wanted-pages.js'
 
 /** A guest's main memory, and a source that reads it from QEMU's process. */
 export interface MainMemory {
@@ -30,8 +30,6 @@ interface HashedPages {
 }
 
 const STEP_PAGES = 1 << 15
-const KEY_BYTES = 16
-const REPLIED_BYTES = 4 + 16
 /**
  * So many of the last pages with content wait until the target has placed all. They are more than QEMU's socket holds, so its first pass does not
  * end before that: it would count what is left too early, and one that cannot be held would stop its guest.
@@ -47,7 +45,7 @@ export class NamedMemory implements Disposable {
   placedPages = 0
   /** Whether pages may be sent: the target has said which it lacks. */
   hasBegun = false
-  readonly #key = randomBytes(KEY_BYTES)
+  readonly #key = randomBytes(PLACE_KEY_BYTES)
   readonly #block: RamBlock
   readonly #mapped: MappedBlock
   readonly #target: ExportTarget
@@ -76,7 +74,7 @@ export class NamedMemory implements Disposable {
     let lastHinted = 0
     for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
       last = [...last, ...pages.subarray(-HELD_PAGES)].slice(-HELD_PAGES)
-      yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), lastHinted))
+      yield encodeMessage(hintsMessage(pages, hintsOf(hashes), lastHinted))
       lastHinted = pages.at(-1) ?? lastHinted
       this.placed.expect(pages)
       this.#expectedPages += pages.length
@@ -84,7 +82,7 @@ export class NamedMemory implements Disposable {
     this.#heldFrom = last[0] ?? 0
     // The pages of an earlier block could not be read again.
     if (this.#block.firstPage === 0) this.placed.holdFrom(this.#heldFrom)
-    yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
+    yield encodeMessage({ type: 'place', key: this.#key, bytesPerSecond })
   }
 
   /** Whether the target seems to have any of the pages. */
@@ -113,7 +111,7 @@ export class NamedMemory implements Disposable {
         yield chunk
       } else if (this.#hasEnded) {
         this.#isConfirmed = true
-        yield noteOf('placed', this.#replies.digest())
+        yield encodeMessage({ type: 'placed', digest: this.#replies.digest() })
       } else return
     }
   }
@@ -129,28 +127,23 @@ export class NamedMemory implements Disposable {
     this.placed[Symbol.dispose]()
   }
 
-  #take(reply: Uint8Array): void {
-    const [kind = REPLY.end] = reply
-    const count = (reply.length - 1) / REPLIED_BYTES
+  #take(bytes: Uint8Array): void {
+    const reply = parsePlaceReply(bytes)
     this.#next = undefined
-    if (kind === REPLY.end) return this.#settle(true)
-    this.#replies.update(reply)
-    if (kind === REPLY.begun) return this.#settle(false)
-    if (kind === REPLY.lacking) return this.#withdraw(new ByteReader(reply, protocolError, 1))
-    const isWhole = kind <= REPLY.baseline && Number.isInteger(count)
-    if (!isWhole || !this.placed.add(numbersOf(reply.subarray(1, 1 + 4 * count)), reply.subarray(1 + 4 * count), kind))
-      throw protocolError('a reply with the names of pages is malformed, or has one that was not asked for')
-    this.placedPages += count
+    if (reply.type === 'end') return this.#settle(true)
+    this.#replies.update(bytes)
+    if (reply.type === 'begun') return this.#settle(false)
+    if (reply.type === 'lacking') return this.#withdraw(reply.runs)
+    if (!this.placed.add(reply.pages, reply.names, PAGE_ORIGINS.indexOf(reply.origin)))
+      throw protocolError('a reply names a page that was not asked for')
+    this.placedPages += reply.pages.length
   }
 
-  #withdraw(from: ByteReader): void {
-    for (let page = 0; !from.isAtEnd;) {
-      page += from.varint()
-      const count = from.varint()
+  #withdraw(runs: Iterable<PageRun>): void {
+    for (const { count, firstPage } of runs) {
       if (count > this.#expectedPages) throw protocolError('the target lacks more pages than it has hints for')
-      this.placed.withdraw(pageRange(page, count))
+      this.placed.withdraw(pageRange(firstPage, count))
       this.#expectedPages -= count
-      page += count
     }
   }
 

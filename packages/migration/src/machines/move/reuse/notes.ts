@@ -1,6 +1,5 @@
-// What an export and its target tell each other so that less is sent. Each note is an opaque chunk: docs/wire/lacking.md.
-import { ByteReader, ByteWriter } from '@dwcp/base'
-import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes, type StateChunk } from '@dwcp/interface'
+// What both sides of a move use to leave out what the target has: docs/wire/lacking.md.
+import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import { REPLICA_EXTENSION } from '../../../engine/outgoing-lanes.js'
 import type { DiskRange } from '../../stream/nbd-client.js'
@@ -21,10 +20,7 @@ export const EXTENSION: Readonly<Record<'notes' | 'names' | 'replica' | 'lateMar
   references: 'references',
 }
 
-export type Word = (typeof WORDS)[number]
 export type Reused = { -readonly [Origin in keyof ReusedBytes]: number }
-
-const WORDS = ['fill', 'zeros', 'hints', 'place', 'placed', 'file', 'copy', 'refer', 'missed'] as const
 
 export const noneReused = (): Reused => ({
   disksFromReplica: 0,
@@ -42,36 +38,20 @@ export function targetWith({ extensions, target }: ExportControl, extension: str
   return extensions?.includes(extension) ? target : undefined
 }
 
-export function noteOf(word: Word, ...parts: readonly Uint8Array[]): StateChunk {
-  return { kind: 'opaque', bytes: Buffer.concat([Buffer.from(`${word} `), ...parts]) }
-}
-
-/** Undefined for any other chunk. */
-export function readNote(chunk: StateChunk): { readonly word: Word; readonly from: ByteReader } | undefined {
-  if (chunk.kind !== 'opaque') return undefined
-  const beginning = Buffer.from(chunk.bytes.subarray(0, 8)).toString('latin1')
-  const word = WORDS.find((each) => beginning.startsWith(`${each} `))
-  return word && { word, from: new ByteReader(chunk.bytes, invalid, word.length + 1) }
-}
-
-export function encodeRanges(disk: number, ranges: readonly DiskRange[]): Uint8Array {
-  const to = new ByteWriter().u8(disk)
-  for (const { lengthBytes, offsetBytes } of ranges) to.varint(offsetBytes).varint(lengthBytes)
-  return to.finish()
-}
-
-/** @param sizes - Those of the disks, beyond which no range may reach. */
-export function readRanges(from: ByteReader, sizes: readonly number[]): { readonly disk: number; readonly ranges: readonly DiskRange[] } {
-  const disk = from.u8()
-  const ranges: DiskRange[] = []
-  while (!from.isAtEnd) ranges.push({ offsetBytes: from.varint(), lengthBytes: from.varint() })
-  if (!areAscending(ranges, sizes[disk] ?? -1)) throw invalid('its ranges are out of order, or lie outside of its disks')
-  return { disk, ranges }
-}
-
 export function areAscending(ranges: readonly DiskRange[], sizeBytes: number): boolean {
   const endOf = (range: DiskRange | undefined): number => (range ? range.offsetBytes + range.lengthBytes : 0)
   return ranges.every(({ offsetBytes }, index) => offsetBytes >= endOf(ranges[index - 1])) && endOf(ranges.at(-1)) <= sizeBytes
+}
+
+export const bytesIn = (ranges: readonly DiskRange[]): number => ranges.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
+
+/** Returns where the bytes of a range lie in the file, in their order. */
+export function inFile(all: readonly (DiskRange & { readonly fileOffsetBytes: number })[], range: DiskRange): DiskRange[] {
+  return all.flatMap(({ fileOffsetBytes, lengthBytes, offsetBytes }) => {
+    const start = Math.max(offsetBytes, range.offsetBytes)
+    const end = Math.min(offsetBytes + lengthBytes, range.offsetBytes + range.lengthBytes)
+    return start < end ? [{ offsetBytes: fileOffsetBytes + start - offsetBytes, lengthBytes: end - start }] : []
+  })
 }
 
 /** Page numbers are little-endian, as on each host that runs machines. */

@@ -2,14 +2,14 @@
 // So nothing that happens to its files afterwards matters.
 
 import { type FileHandle, open } from 'node:fs/promises'
-import { ByteWriter } from '@dwcp/base'
 import type { PageSink } from '@dwcp/interface'
 import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 import { HINT_BYTES } from './hints.js'
 import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
-import { bytesOf, releaseRun } from './notes.js'
+import { releaseRun } from './notes.js'
 import { type PageSourceFile, rowsOf } from './page-source-file.js'
+import type { PageRun, PlaceReply } from './replies.js'
 import type { WantedPages } from './wanted-pages.js'
 
 export interface PlacingParts {
@@ -30,8 +30,6 @@ interface Finds {
   readonly places: Uint32Array
 }
 
-/** The first byte of a reply. Those with names have the kind of their file. */
-export const REPLY = { disk: 0, baseline: 1, lacking: 0xfd, begun: 0xfe, end: 0xff } as const
 /** So many of the wanted pages are placed at a time, each file's in the order of its file. */
 const WINDOW_PAGES = 1 << 13
 const MAX_SOURCE_FILES = 255
@@ -39,7 +37,7 @@ const MAX_SOURCE_FILES = 255
 const TOLD_PAGES = 1 << 18
 
 /** Yields the replies with the pages that it lacks, and then those for the pages that it places, for as long as that is quicker than the link. */
-export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Array> {
+export async function* placeMemory(parts: PlacingParts): AsyncGenerator<PlaceReply> {
   const { key, signal, sink } = parts
   const { pages } = parts.wanted
   const sourceFiles: OpenSourceFile[] = []
@@ -49,8 +47,8 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Arr
     if (file !== undefined) sourceFiles.push({ ...sourceFile, file })
   }
   const finds = await find(parts, sourceFiles)
-  for (let first = 0; first < pages.length; first += TOLD_PAGES) yield lackingOf(pages, finds, first)
-  yield Uint8Array.of(REPLY.begun)
+  for (let first = 0; first < pages.length; first += TOLD_PAGES) yield { type: 'lacking', runs: lackingRuns(pages, finds, first) }
+  yield { type: 'begun' }
   const budget = new LookingBudget(parts.bytesPerSecond)
   for (let first = 0; first < pages.length && budget.isLeft; first += WINDOW_PAGES) {
     const end = Math.min(first + WINDOW_PAGES, pages.length)
@@ -59,25 +57,21 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Arr
       for await (const run of copyRuns(namingSource(file.fd, found.offsets, key), sink, { pages: found.pages, runsBehind: true, signal })) {
         budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / LOOKING_THREADS)
         budget.save(run.pages.length)
-        yield Buffer.concat([Uint8Array.of(REPLY[kind]), bytesOf(run.pages), run.hashes])
+        yield { type: 'found', origin: kind, pages: run.pages, names: run.hashes }
         releaseRun(run)
       }
     }
   }
 }
 
-function lackingOf(wanted: Uint32Array, { sourceFiles }: Finds, first: number): Uint8Array {
-  const to = new ByteWriter().u8(REPLY.lacking)
+function* lackingRuns(wanted: Uint32Array, { sourceFiles }: Finds, first: number): Generator<PageRun> {
   const end = Math.min(first + TOLD_PAGES, wanted.length)
-  for (let index = first, after = 0; index < end; index++) {
+  for (let index = first; index < end; index++) {
     if (sourceFiles[index] !== 0) continue
-    const page = wanted[index] ?? 0
+    const firstPage = wanted[index] ?? 0
     while (index + 1 < end && sourceFiles[index + 1] === 0 && wanted[index + 1] === (wanted[index] ?? 0) + 1) index++
-    to.varint(page - after)
-    after = (wanted[index] ?? 0) + 1
-    to.varint(after - page)
+    yield { firstPage, count: (wanted[index] ?? 0) + 1 - firstPage }
   }
-  return to.finish()
 }
 
 async function find({ bytesPerSecond, signal, wanted }: PlacingParts, sourceFiles: readonly OpenSourceFile[]): Promise<Finds> {

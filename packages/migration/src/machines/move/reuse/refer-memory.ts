@@ -2,22 +2,22 @@
 // and says after that round which of them it has missed.
 
 import { randomBytes } from 'node:crypto'
-import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { ExportTarget, PagePipe, PageSource, StateChunk } from '@dwcp/interface'
 import { copyRuns, type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from '@dwcp/native-rdma/pipe'
 import { protocolError } from '../../../replication/messages.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
-import { addRows, type DiskPlaces, type DiskRow, MAX_ROWS } from './disk-places.js'
+import { addRows, type DiskPlaces } from './disk-places.js'
 import { pageRateOf } from './looking-budget.js'
+import { encodeMessage, type MessageOf, REFER_KEY_BYTES } from './messages.js'
 import type { MainMemory } from './name-memory.js'
-import { bytesOf, invalid, noteOf, numbersOf } from './notes.js'
+import { invalid } from './notes.js'
+import { encodeMissedCounts, encodeMissedPages, parseMissedCounts, parseMissedPages } from './replies.js'
 
 interface ReferringParts extends MainMemory {
   readonly target: ExportTarget
   readonly pipe: PagePipe
 }
 
-const KEY_BYTES = 32
 /** One reply lists at most so many missed pages. */
 const REPLIED_PAGES = 1 << 16
 /** A slower disk is given up on any link. The lanes hold many references, and working them off would look like a stall. */
@@ -60,10 +60,8 @@ export class ReferringMemory implements Disposable {
   /** Yields the note that makes the target take references. */
   async *begin({ hints, rows }: DiskPlaces): AsyncGenerator<StateChunk> {
     const { block, pipe, target } = this.#parts
-    const key = randomBytes(KEY_BYTES)
-    const to = new ByteWriter().float64(pageRateOf(target)).u8(pipe.threads)
-    for (const { disk, row } of rows) to.u8(disk).varint(row)
-    yield noteOf('refer', key, to.finish())
+    const key = randomBytes(REFER_KEY_BYTES)
+    yield encodeMessage({ type: 'refer', key, bytesPerSecond: pageRateOf(target), threads: pipe.threads, rows })
     this.#index = await openDiskIndex(hints, { key, firstPage: block.firstPage, endPage: block.firstPage + block.pages })
   }
 
@@ -75,12 +73,11 @@ export class ReferringMemory implements Disposable {
     if (this.#index === undefined) return
     this[Symbol.dispose]()
     const { block, memory, target } = this.#parts
-    yield noteOf('missed')
-    const counts = new ByteReader(await target.reply(), protocolError)
-    this.foundPages = counts.varint()
-    for (let left = counts.varint(), next = block.firstPage; left > 0;) {
-      const reply = await target.reply()
-      let pages = numbersOf(reply.length % 4 === 0 ? reply : reply.subarray(0, 0))
+    yield encodeMessage({ type: 'missed' })
+    const { foundPages, missedPages } = parseMissedCounts(await target.reply())
+    this.foundPages = foundPages
+    for (let left = missedPages, next = block.firstPage; left > 0;) {
+      let pages = parseMissedPages(await target.reply())
       const end = (pages.at(-1) ?? Number.POSITIVE_INFINITY) + 1
       if (end > block.firstPage + block.pages || pages.some((page, at, all) => page <= (all[at - 1] ?? next - 1)))
         throw protocolError('the pages that the target has missed are out of order, or lie outside of the memory')
@@ -101,14 +98,9 @@ export class ReferringMemory implements Disposable {
 }
 
 /** The target's side: acts on the note `refer`. @param disks - The files of the machine's disks. */
-export async function takeReferences(from: ByteReader, disks: readonly string[], memoryBytes: number): Promise<ReferredPages> {
-  const key = from.take(KEY_BYTES)
-  const bytesPerSecond = from.float64()
-  const threads = from.u8()
-  const rows: DiskRow[] = []
-  while (!from.isAtEnd && rows.length < MAX_ROWS) rows.push({ disk: from.u8(), row: from.varint() })
-  if (!from.isAtEnd || !(bytesPerSecond > 0) || rows.some(({ disk }) => disk >= disks.length))
-    throw invalid('its references do not fit its disks')
+export async function takeReferences(message: MessageOf<'refer'>, disks: readonly string[], memoryBytes: number): Promise<ReferredPages> {
+  const { bytesPerSecond, key, rows, threads } = message
+  if (!(bytesPerSecond > 0) || rows.some(({ disk }) => disk >= disks.length)) throw invalid('its references do not fit its disks')
   const pageWaitMs = (threads * PAGE_BYTES * 1000) / Math.max(bytesPerSecond, SLOWEST_DISK_BYTES_PER_SECOND)
   const referred = openReferredPages(Math.ceil(memoryBytes / PAGE_BYTES), { key, pageWaitMs, longestWaitMs: threads * LONGEST_WAIT_MS })
   try {
@@ -123,6 +115,6 @@ export async function takeReferences(from: ByteReader, disks: readonly string[],
 /** Acts on the note `missed`, and yields its replies. */
 export function* tellMissed(referred: ReferredPages): Generator<Uint8Array> {
   const pages = referred.end()
-  yield new ByteWriter().varint(referred.foundPages).varint(pages.length).finish()
-  for (let first = 0; first < pages.length; first += REPLIED_PAGES) yield bytesOf(pages.subarray(first, first + REPLIED_PAGES))
+  yield encodeMissedCounts({ foundPages: referred.foundPages, missedPages: pages.length })
+  for (let first = 0; first < pages.length; first += REPLIED_PAGES) yield encodeMissedPages(pages.subarray(first, first + REPLIED_PAGES))
 }

@@ -2,10 +2,9 @@
 // source sends each block that it has otherwise, so the seed image may be old, damaged or changing.
 import { existsSync } from 'node:fs'
 import { open as openFile } from 'node:fs/promises'
-import { ByteReader, ByteWriter, readInto } from '@dwcp/base'
+import { readInto } from '@dwcp/base'
 import { loadBlake3 } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
-import { protocolError } from '../../../replication/messages.js'
 import { readDiskHead } from '../../containers/image-disk.js'
 import { findKernel } from '../../containers/kernel.js'
 import type { MachineDefinition } from '../../definition.js'
@@ -14,11 +13,12 @@ import { serveImage } from '../../disks/image-server.js'
 import { runTool } from '../../host.js'
 import { isImageName } from '../../image-definition.js'
 import type { DiskRange } from '../../stream/nbd-client.js'
+import { type FillReply, parseFillReply, type SeedOrigin } from './replies.js'
 
 /** An image with which a disk may have much in common at equal offsets. */
 export interface SeedImage {
   readonly path: string
-  readonly origin: Origin
+  readonly origin: SeedOrigin
   /** A format of QEMU, or `kernel` for the folder from which the machine of a container image gets its own. @defaultValue QEMU finds it */
   readonly format?: string
 }
@@ -28,7 +28,7 @@ export type Piece = DiskRange & { readonly bytes: Uint8Array }
 
 export interface OpenSeedImage extends AsyncDisposable {
   /** Gives `write` the blocks of these ranges that hold data here. @returns the reply for {@link lackingOf} */
-  copy(ranges: readonly DiskRange[], write: (pieces: readonly Piece[]) => Promise<void>): Promise<Uint8Array>
+  copy(ranges: readonly DiskRange[], write: (pieces: readonly Piece[]) => Promise<void>): Promise<FillReply>
 }
 
 interface Content extends AsyncDisposable {
@@ -36,28 +36,23 @@ interface Content extends AsyncDisposable {
   read(ranges: readonly DiskRange[], target: Buffer): Promise<void>
 }
 
-type Origin = (typeof ORIGINS)[number]
-
 /** A cluster of qcow2. */
 export const BLOCK_BYTES: number = 64 << 10
 /** The reply of a target that has nothing for these ranges, nor for later ones of the disk. */
-export const NO_SEED_IMAGE: Uint8Array = Uint8Array.of(0xff)
+export const NO_SEED_IMAGE: FillReply = { origin: undefined, digests: [] }
 /** The most that a source asks to be copied at once. */
 export const FILL_BYTES: number = 32 << 20
-const ORIGINS = ['disksFromOldCopy', 'disksFromImage'] as const
 const BLOCKS_AT_ONCE = 16
-const DIGEST_BYTES = 32
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
 
 /** What a disk may begin from, the best first. @param oldCopies - Files of this very disk that the node has. */
 export function seedImagesOf({ disks, name }: MachineDefinition, index: number, oldCopies: readonly string[]): readonly SeedImage[] {
   const { base, from } = disks[index] ?? {}
-  const image = base === undefined && from !== undefined ? [{ path: from, origin: ORIGINS[1] }] : []
+  const all: SeedImage[] = oldCopies.map((path) => ({ path, origin: 'disksFromOldCopy', format: 'qcow2' }))
+  if (base === undefined && from !== undefined) all.push({ path: from, origin: 'disksFromImage' })
   // Only a guest can unpack the layers into a disk, so the kernel is all that a node has of such a machine.
-  const kernel = index === 0 && isImageName(name) ? [{ path: findKernel().folder, origin: ORIGINS[1], format: 'kernel' }] : []
-  return [...oldCopies.map((path) => ({ path, origin: ORIGINS[0], format: 'qcow2' })), ...image, ...kernel].filter(({ path }) =>
-    existsSync(path),
-  )
+  if (index === 0 && isImageName(name)) all.push({ path: findKernel().folder, origin: 'disksFromImage', format: 'kernel' })
+  return all.filter(({ path }) => existsSync(path))
 }
 
 /** Opens the first one that can be read. */
@@ -79,15 +74,15 @@ export async function lackingOf(
   ranges: readonly DiskRange[],
   reply: Uint8Array,
   read: (ranges: readonly DiskRange[], target: Buffer) => Promise<void>,
-): Promise<{ readonly lacking: readonly DiskRange[]; readonly origin: Origin | undefined; readonly sameBytes: number }> {
-  const from = new ByteReader(reply, protocolError)
-  const origin = ORIGINS[from.u8()]
+): Promise<{ readonly lacking: readonly DiskRange[]; readonly origin: SeedOrigin | undefined; readonly sameBytes: number }> {
+  const { digests: theirDigests, origin } = parseFillReply(reply, [...blocksOf(ranges)].flat().length)
   if (origin === undefined) return { lacking: ranges, origin, sameBytes: 0 }
   const blake3 = await loadBlake3()
   const lacking: DiskRange[] = []
   let sameBytes = 0
+  let nextBlock = 0
   const batches = readBatches(ranges, async (blocks, buffer) => {
-    const digests = blocks.map(() => (from.flag() ? from.take(DIGEST_BYTES) : undefined))
+    const digests = blocks.map(() => theirDigests[nextBlock++])
     const written = blocks.filter((_, index) => digests[index] !== undefined)
     if (written.length > 0) await read(joined(written), buffer)
     return { digests, own: piecesOf(written, buffer) }
@@ -100,7 +95,6 @@ export async function lackingOf(
       else lacking.push(block)
     }
   }
-  from.end()
   return { lacking: joined(lacking), origin, sameBytes }
 }
 
@@ -130,17 +124,16 @@ async function open(seedImage: SeedImage, signal: AbortSignal): Promise<OpenSeed
   return {
     async copy(ranges, write) {
       if (hasFailed || (ranges[0]?.offsetBytes ?? 0) >= sizeBytes) return NO_SEED_IMAGE
-      const reply = new ByteWriter().u8(ORIGINS.indexOf(origin))
+      const digests: (Uint8Array | undefined)[] = []
       for await (const [blocks, pieces] of readBatches(ranges, read)) {
         const writing = pieces.length > 0 ? write(adjoined(pieces)) : undefined
         for (const block of blocks) {
           const piece = pieces.find(({ offsetBytes }) => offsetBytes === block.offsetBytes)
-          reply.flag(piece !== undefined)
-          if (piece !== undefined) reply.raw(blake3.digest(piece.bytes))
+          digests.push(piece && blake3.digest(piece.bytes))
         }
         await writing
       }
-      return reply.finish()
+      return { origin, digests }
     },
     [Symbol.asyncDispose]: () => content[Symbol.asyncDispose](),
   }

@@ -1,9 +1,10 @@
 import { HINT_BYTES } from './hints.js'
+import type { MessageOf } from './messages.js'
 import { bytesOf, invalid, numbersOf } from './notes.js'
 
-/** Encodes the body of a note with hints. The numbers are written as steps, which pack well. @param after - The last page before these. */
-export function encodeHints(pages: Uint32Array, hints: Uint8Array, after: number): readonly Uint8Array[] {
-  return [bytesOf(pages.map((page, index) => page - (pages[index - 1] ?? after))), hints]
+/** @param previousPage - The last page of the message before this one, or 0. */
+export function hintsMessage(pages: Uint32Array, hints: Uint8Array, previousPage: number): MessageOf<'hints'> {
+  return { type: 'hints', pageSteps: pages.map((page, index) => page - (pages[index - 1] ?? previousPage)), hints }
 }
 
 /** The pages of an arriving memory, by their hints. It takes 22 bytes for each. */
@@ -16,14 +17,9 @@ export class WantedPages {
   /** For each page, the next one with the same hint, counted alike. */
   readonly #next: Int32Array
 
-  /** @param notes - The bodies of all notes with hints, in their order. */
-  constructor(notes: readonly Uint8Array[]) {
-    const counts = notes.map(({ length }) => length / (4 + HINT_BYTES))
-    if (!counts.every(Number.isInteger)) throw invalid('its hints are cut off')
-    const partsOf = (isHints: boolean): Buffer =>
-      Buffer.concat(notes.map((note, at) => (isHints ? note.subarray(4 * (counts[at] ?? 0)) : note.subarray(0, 4 * (counts[at] ?? 0)))))
-    const pages = numbersOf(partsOf(false))
-    const hints = partsOf(true)
+  constructor(messages: readonly MessageOf<'hints'>[]) {
+    const pages = numbersOf(Buffer.concat(messages.map(({ pageSteps }) => bytesOf(pageSteps))))
+    const hints = Buffer.concat(messages.map((message) => message.hints))
     this.pages = pages
     this.#hints = new DataView(hints.buffer, hints.byteOffset, hints.length)
     this.#slots = new Int32Array(2 * pages.length + 1)

@@ -9,7 +9,8 @@ import type { QemuProcess } from '../../qemu-process.js'
 import { type DiskRange, diskRefusal, type NbdClient } from '../../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
 import { Hints } from '../reuse/hints.js'
-import { EXTENSION, encodeRanges, noteOf, type Reused, targetWith } from '../reuse/notes.js'
+import { encodeMessage } from '../reuse/messages.js'
+import { EXTENSION, type Reused, targetWith } from '../reuse/notes.js'
 import { FILL_BYTES, lackingOf, piecesOf } from '../reuse/seed-image.js'
 
 interface DiskParts {
@@ -113,9 +114,9 @@ export class DiskExport {
     for await (const chunk of part === 'whole' ? this.#lacking(disk, client, chosen(), send) : send(chosen())) {
       if (chunk.kind === 'pages') await Hints.of(this.#parts.files, disk).notePages(chunk)
       yield chunk
-      if (zeros.length >= ZEROS_AT_ONCE) yield noteOf('zeros', encodeRanges(disk, zeros.splice(0)))
+      if (zeros.length >= ZEROS_AT_ONCE) yield encodeMessage({ type: 'zeros', disk, ranges: zeros.splice(0) })
     }
-    if (zeros.length > 0) yield noteOf('zeros', encodeRanges(disk, zeros))
+    if (zeros.length > 0) yield encodeMessage({ type: 'zeros', disk, ranges: zeros })
   }
 
   /** Has the target copy from the best that it has, and sends the rest. It copies each part while the one before is compared here. */
@@ -140,7 +141,7 @@ export class DiskExport {
       const ranges = rangesOf(pages)
       const asks = hasMore
       asked = asks ? ranges : undefined
-      if (asks) yield noteOf('fill', encodeRanges(disk, ranges))
+      if (asks) yield encodeMessage({ type: 'fill', disk, ranges })
       if (former) yield* send(await compared(former))
       if (!asks) yield* send(ranges)
     }

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto'
 import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { GuestPause } from '../../guest/guest-pause.js'
@@ -6,6 +5,7 @@ import type { QemuProcess } from '../../qemu-process.js'
 import { GOODBYE } from '../../stream/stream-format.js'
 import { StreamReader } from '../../stream/stream-reader.js'
 import { allowSwitchover, holdSwitchover } from '../../switchover-hold.js'
+import { encodeMessage } from '../reuse/messages.js'
 import type { DiskExport } from './disk-export.js'
 import type { MemoryExport } from './memory-export.js'
 
@@ -42,8 +42,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
   const { disks, isWide, qemu, pause, signal } = parts
   const { qmp } = qemu
   let beganMs = performance.now()
-  // The random part makes the digest of each transfer its own, since that also names a baseline.
-  yield { kind: 'opaque', bytes: Buffer.from(`${randomUUID()} ${control.since ?? ''}`) }
+  yield encodeMessage({ type: 'opening', baseState: control.since ?? '' })
   yield* disks.firstPass(control.since)
   for (let before = Number.POSITIVE_INFINITY, left = await disks.writtenBytes(); left > SMALL_DISK_PASS_BYTES && left < before / 2;) {
     yield* disks.nextPass()
@@ -73,7 +72,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
   const socket = await qemu.migrate(MEMORY_SOCKET, signal, isWide)
   const completed = qmp.migrationReaches('completed', signal)
   const reader = await StreamReader.open(socket, parts.memory)
-  yield { kind: 'opaque', bytes: reader.head.bytes }
+  yield encodeMessage({ type: 'stream-head', head: reader.head.bytes })
   yield* parts.pages.begin(reader, signal)
 
   async function* endRound(): AsyncGenerator<StateChunk, number, undefined> {
@@ -126,5 +125,5 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
   const devices = await reader.devices()
   // A stream also ends when QEMU fails.
   await completed
-  yield { kind: 'opaque', bytes: Buffer.concat([Uint8Array.of(pause.wasRunning ? 1 : 0), devices]) }
+  yield encodeMessage({ type: 'device-state', shouldRun: pause.wasRunning, devices })
 }

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import type { ByteReader } from '@dwcp/base'
 import { DwcpError, type PageSink } from '@dwcp/interface'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { MachineFiles } from '../../machine-files.js'
@@ -8,7 +7,9 @@ import { diskNode, type QemuProcess } from '../../qemu-process.js'
 import { type DiskRange, diskRefusal, NbdClient } from '../../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
 import { Hints } from '../reuse/hints.js'
-import { invalid, readRanges } from '../reuse/notes.js'
+import type { MessageOf } from '../reuse/messages.js'
+import { areAscending, bytesIn, invalid } from '../reuse/notes.js'
+import type { FillReply } from '../reuse/replies.js'
 import { FILL_BYTES, NO_SEED_IMAGE, type OpenSeedImage, openSeedImage, type Piece, type SeedImage } from '../reuse/seed-image.js'
 
 interface ImportParts {
@@ -60,11 +61,11 @@ export class DiskImport {
     return new DiskImport(parts, clients, flushers)
   }
 
-  /** Copies the ranges of a note from the disk's seed image. @returns the reply */
-  async fill(note: ByteReader): Promise<Uint8Array> {
-    const { seedImages, files, signal, sizes } = this.#parts
-    const { disk, ranges } = readRanges(note, sizes)
-    if (ranges.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) > FILL_BYTES) throw invalid('it asks for too many blocks at once')
+  /** Copies ranges from the disk's seed image. */
+  async fill({ disk, ranges }: MessageOf<'fill'>): Promise<FillReply> {
+    const { seedImages, files, signal } = this.#parts
+    this.#requireInside(disk, ranges)
+    if (bytesIn(ranges) > FILL_BYTES) throw invalid('it asks for too many blocks at once')
     if (this.#seedImage?.disk !== disk) {
       await this.#closeSeedImage()
       this.#seedImage = { disk, open: await openSeedImage(seedImages[disk] ?? [], signal) }
@@ -72,7 +73,7 @@ export class DiskImport {
     const write = async (pieces: readonly Piece[]): Promise<void> => {
       const noted = pieces.map(({ bytes, offsetBytes }) => Hints.of(files, disk).noteBytes(offsetBytes, bytes))
       await Promise.all([this.#clientOf(disk + 1).write(pieces), ...noted])
-      await this.#count(pieces.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0))
+      await this.#count(bytesIn(pieces))
     }
     return (await this.#seedImage.open?.copy(ranges, write)) ?? NO_SEED_IMAGE
   }
@@ -84,9 +85,8 @@ export class DiskImport {
     await this.#closeSeedImage()
   }
 
-  /** Makes the ranges of a note zeros. */
-  async clear(note: ByteReader): Promise<void> {
-    const { disk, ranges } = readRanges(note, this.#parts.sizes)
+  async clear({ disk, ranges }: MessageOf<'zeros'>): Promise<void> {
+    this.#requireInside(disk, ranges)
     for (const range of ranges) await this.#clientOf(disk + 1).clear(range)
     await this.#count(PAGE_BYTES)
   }
@@ -119,6 +119,10 @@ export class DiskImport {
   async finish(): Promise<void> {
     await this.flush()
     if (this.#clients.length > 0) await this.#parts.qemu.qmp.call('nbd-server-stop')
+  }
+
+  #requireInside(disk: number, ranges: readonly DiskRange[]): void {
+    if (!areAscending(ranges, this.#parts.sizes[disk] ?? -1)) throw invalid('its ranges are out of order, or lie outside of its disks')
   }
 
   async #closeSeedImage(): Promise<void> {

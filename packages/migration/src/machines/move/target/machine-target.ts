@@ -28,12 +28,13 @@ import { activateDisks } from '../../own-server.js'
 import type { ReplicaDisks } from '../../primary/linked-disks.js'
 import { type Launch, QemuProcess } from '../../qemu-process.js'
 import { FORMAT_VERSION, Machine } from '../../running/machine.js'
-import { PAGE_BYTES } from '../../stream/stream-format.js'
+import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
 import { StreamWriter } from '../../stream/stream-writer.js'
 import { createTransferDigest } from '../../stream/transfer-digest.js'
 import type { MoveSite } from '../move-site.js'
 import { requireSameDefinition } from '../requirements.js'
 import { Hints, sweepHints } from '../reuse/hints.js'
+import { type MessageOf, parseMessage } from '../reuse/messages.js'
 import { EXTENSION, invalid } from '../reuse/notes.js'
 import type { PageSourceFile } from '../reuse/page-source-file.js'
 import { type ArrivingMemory, killIfHanging, requireMemory, requireSameMachine, tryBeside } from './arrival-checks.js'
@@ -140,7 +141,7 @@ export class MachineTarget implements HostingTarget {
       await using baseline = await baselines.begin(record.id, memory.region.lengthBytes / PAGE_BYTES)
       let isKeptByCodec = true
       for await (const chunk of this.#afterOpening(chunks)) {
-        if (chunk.kind !== 'pages') continue
+        if ('type' in chunk) continue
         isKeptByCodec &&= chunk.isPassing !== true
         await (chunk.region > 0 ? disks : baseline).write(chunk)
       }
@@ -300,33 +301,15 @@ export class MachineTarget implements HostingTarget {
   }
 
   async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
-    const { disks, memory, qemu, record } = this.#require()
+    const { qemu, record } = this.#require()
     const digest = createTransferDigest(await loadHash())
     const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
     const takeConsole = consoleReceiver(this.#site.filesOf(record.id).directory)
-    for await (const chunk of this.#afterOpening(chunks, digest.add)) {
-      if ((chunk.kind !== 'pages' && chunk.kind !== 'opaque') || takeConsole(chunk)) continue
-      this.#requireOpen()
-      if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
-      else if (this.#writer === undefined) {
-        if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
-        const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
-        await this.#dropSeedImages()
-        const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
-        this.#writer = await StreamWriter.open(socket, chunk.bytes, { ...memory, isNew })
-        this.#enter('memory')
-      } else if (chunk.kind === 'pages') {
-        if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
-      } else {
-        this.#notes.requireSettled()
-        this.#enter('whole')
-        this.#isToRun = chunk.bytes[0] === 1
-        // The devices find the disks as the guest has left them.
-        await Promise.all([
-          disks.finish().then(() => this.#writer?.end(chunk.bytes.subarray(1))),
-          this.#files?.writeMark({ disks: 'arrived', state: this.former, run: record.run, isToRun: this.#isToRun }),
-        ])
-      }
+    for await (const part of this.#afterOpening(chunks, digest.add)) {
+      if (!('type' in part)) await this.#takePages(part)
+      else if (part.type === 'console') takeConsole(part.output)
+      else if (part.type === 'stream-head') await this.#takeStreamHead(part)
+      else await this.#takeDeviceState(part)
     }
     if (this.#state !== 'whole') throw invalid('it ends before the state of the devices')
     const finished = this.#replica?.finish(digest.value(), this.#connections.signal)
@@ -335,8 +318,47 @@ export class MachineTarget implements HostingTarget {
     return digest.value()
   }
 
-  /** Checks the first chunk, which names the state that the source builds on, acts on the notes, and yields the others. */
-  async *#afterOpening(chunks: AsyncIterable<StateChunk>, onChunk?: (chunk: StateChunk) => void): AsyncGenerator<StateChunk> {
+  async #takePages(chunk: PagesChunk): Promise<void> {
+    this.#requireOpen()
+    if (chunk.region > 0) return this.#require().disks.write(chunk)
+    const writer = this.#requireWriter()
+    if (chunk.placed === undefined) await writer.pages(chunk.pages, chunk.bytes)
+  }
+
+  async #takeStreamHead({ head }: MessageOf<'stream-head'>): Promise<void> {
+    const { memory, qemu, record } = this.#require()
+    const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
+    await this.#dropSeedImages()
+    const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
+    this.#writer = await StreamWriter.open(socket, head, { ...memory, isNew })
+    this.#enter('memory')
+  }
+
+  async #takeDeviceState({ devices, shouldRun }: MessageOf<'device-state'>): Promise<void> {
+    const { disks, record } = this.#require()
+    this.#requireOpen()
+    this.#notes.requireSettled()
+    this.#enter('whole')
+    this.#isToRun = shouldRun
+    // The devices find the disks as the guest has left them.
+    await Promise.all([
+      disks.finish().then(() => this.#writer?.end(devices)),
+      this.#files?.writeMark({ disks: 'arrived', state: this.former, run: record.run, isToRun: shouldRun }),
+    ])
+  }
+
+  #takeOpening(chunk: StateChunk): void {
+    const message = chunk.kind === 'opaque' ? parseMessage(chunk.bytes, 'opening') : undefined
+    if (message?.type !== 'opening' || message.baseState !== (this.former ?? ''))
+      throw invalid('it builds on other disks than this node has')
+    this.#enter('disks')
+  }
+
+  /** Checks the opening, acts on the messages that are about reuse, and yields the pages and the other messages. */
+  async *#afterOpening(
+    chunks: AsyncIterable<StateChunk>,
+    onChunk?: (chunk: StateChunk) => void,
+  ): AsyncGenerator<PagesChunk | MessageOf<'console' | 'stream-head' | 'device-state'>> {
     const { disks, memory } = this.#require()
     const writer = (): StreamWriter => this.#requireWriter()
     const parts = {
@@ -349,10 +371,13 @@ export class MachineTarget implements HostingTarget {
     }
     for await (const chunk of chunks) {
       onChunk?.(chunk)
-      if (this.#state !== 'prepared') {
-        if (!(await this.#notes.take(chunk, parts))) yield chunk
-      } else if (chunk.kind === 'opaque' && Buffer.from(chunk.bytes).toString().split(' ')[1] === (this.former ?? '')) this.#enter('disks')
-      else throw invalid('it builds on other disks than this node has')
+      if (this.#state === 'prepared') this.#takeOpening(chunk)
+      else if (chunk.kind === 'pages') yield chunk
+      else if (chunk.kind === 'opaque') {
+        const message = parseMessage(chunk.bytes, this.#state === 'disks' ? 'stream-head' : 'device-state')
+        if (message.type === 'console' || message.type === 'stream-head' || message.type === 'device-state') yield message
+        else await this.#notes.take(message, parts)
+      }
     }
     this.#notes.replies.end()
   }

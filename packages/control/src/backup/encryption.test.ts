@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { bytesBase } from '@dwcp/core/delta'
-import { beforeAll, expect, test } from 'vitest'
-import { BackupKey, CHUNK_BYTES, encryptedLength, SALT_BYTES, TAG_BYTES } from './encryption.ts'
+import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { BackupKey, CHUNK_BYTES, encryptedLength, openContent, SALT_BYTES, TAG_BYTES } from './encryption.ts'
 
 let key: BackupKey
 beforeAll(async () => {
@@ -16,7 +16,8 @@ beforeAll(async () => {
 
 function encrypted(content: Buffer): Buffer {
   const encryption = key.encrypt()
-  return Buffer.concat([encryption.push(content.subarray(0, 7)), encryption.push(content.subarray(7)), encryption.finish()])
+  const pieces = [content.subarray(0, 7), content.subarray(7, -9), content.subarray(7).subarray(-9)]
+  return Buffer.concat([...pieces.map((piece) => Buffer.from(encryption.push(piece))), encryption.finish()])
 }
 
 async function decrypted(stored: Buffer, offset = 0): Promise<Buffer> {
@@ -24,12 +25,37 @@ async function decrypted(stored: Buffer, offset = 0): Promise<Buffer> {
   return Buffer.from(await content.read(offset, content.lengthBytes - offset))
 }
 
-test.for([0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES])('%d bytes can be read from any offset', async (length) => {
-  const content = randomBytes(length)
-  const stored = encrypted(content)
-  expect(stored).toHaveLength(encryptedLength(length))
-  expect(stored.equals(encrypted(content))).toBe(false)
-  for (const offset of [0, length >> 1, length]) expect((await decrypted(stored, offset)).equals(content.subarray(offset))).toBe(true)
+test.for([0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES, 35 * CHUNK_BYTES + 5])(
+  '%d bytes can be read from any offset',
+  async (length) => {
+    const content = randomBytes(length)
+    const stored = encrypted(content)
+    expect(stored).toHaveLength(encryptedLength(length))
+    expect(stored.equals(encrypted(content))).toBe(false)
+    for (const offset of [0, length >> 1, length]) expect((await decrypted(stored, offset)).equals(content.subarray(offset))).toBe(true)
+  },
+)
+
+test('a long read of a file lets the event loop turn after each MiB, and notices that the file has been cut', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'dwcp-key-'))
+  onTestFinished(() => rmSync(home, { recursive: true }))
+  const path = join(home, 'file')
+  const whole = randomBytes(8 << 20)
+  writeFileSync(path, encrypted(whole))
+  await using content = await openContent(path, key)
+  const spare = Buffer.alloc(whole.length)
+  const isWritten = (mib: number): boolean => spare.readBigUInt64LE(mib << 20) !== 0n
+  const seen = new Set<number>()
+  let watch = setImmediate(function look() {
+    seen.add([0, 1, 2, 3, 4, 5, 6, 7].filter(isWritten).length)
+    watch = setImmediate(look)
+  })
+  const bytes = await content.read(3, whole.length - 10, spare).finally(() => clearImmediate(watch))
+  expect(whole.subarray(3, -7).equals(bytes)).toBe(true)
+  expect(seen.size).toBeGreaterThan(4)
+  expect(spare.subarray(-10)).toEqual(Buffer.alloc(10))
+  truncateSync(path, 5 << 20)
+  await expect(content.read(0, whole.length)).rejects.toThrow('cut short')
 })
 
 test('a file that is cut short, altered, or has its chunks in another order is refused', async () => {

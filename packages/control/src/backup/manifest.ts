@@ -144,7 +144,7 @@ export function openManifest(bytes: Uint8Array, id: string): Manifest {
 export function coverOf(manifest: Manifest, key: BackupKey): Manifest {
   const { auditHead, cluster, id, node, order, origin, schedule } = manifest
   const encryption = key.encrypt()
-  const pieces = [encryption.push(Buffer.from(JSON.stringify(manifest))), encryption.finish()]
+  const pieces = [Buffer.from(encryption.push(Buffer.from(JSON.stringify(manifest)))), encryption.finish()]
   const parts = manifest.parts.map(({ base, bytes, name, storedBytes }) => ({
     name: storedName(name, key),
     bytes,

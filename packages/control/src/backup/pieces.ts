@@ -50,12 +50,16 @@ export class Tally {
     this.#signal = signal
   }
 
+  /** Passes the bytes on in steps. A block of a delta has 128 MiB, and to hash or encrypt it at once would hold up the node. */
   async *count(pieces: Bytes | Iterable<Uint8Array>): Bytes {
     for await (const piece of pieces) {
-      this.#signal.throwIfAborted()
-      this.#hash.update(piece)
-      this.bytes += piece.length
-      yield piece
+      for (let at = 0; at < piece.length; at += STEP_BYTES) {
+        const step = piece.subarray(at, at + STEP_BYTES)
+        this.#signal.throwIfAborted()
+        this.#hash.update(step)
+        this.bytes += step.length
+        yield step
+      }
     }
   }
 

@@ -34,7 +34,7 @@ export async function unpack(root: string, id: string, part: Part, options: Unpa
   }
   const take = async (stored: string, name: string, digest: string): Promise<string> => {
     reading = stored
-    if (key !== undefined) return keep(decrypted(join(root, stored), key), name, digest)
+    if (key !== undefined) return keep(decrypted(join(root, stored), key, Buffer.allocUnsafeSlow(STEP_BYTES)), name, digest)
     await verify(digestOfFile(join(root, stored), options), digest)
     return join(root, stored)
   }
@@ -55,9 +55,11 @@ export async function unpack(root: string, id: string, part: Part, options: Unpa
   }
 }
 
-async function* decrypted(path: string, key: BackupKey): Bytes {
+/** @param spare - Is used for all pieces, so each is valid until the next. */
+async function* decrypted(path: string, key: BackupKey, spare?: Uint8Array): Bytes {
   await using content = await openContent(path, key)
-  for (let at = 0; at < content.lengthBytes; at += STEP_BYTES) yield await content.read(at, Math.min(STEP_BYTES, content.lengthBytes - at))
+  for (let at = 0; at < content.lengthBytes; at += STEP_BYTES)
+    yield await content.read(at, Math.min(STEP_BYTES, content.lengthBytes - at), spare)
 }
 
 async function verify(found: Promise<string>, digest: string): Promise<void> {

@@ -3,7 +3,7 @@ import { mkdtemp, open, rename, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { baseLength, fileBase, findEnd } from './base.ts'
+import { baseLength, bytesBase, fileBase, findEnd, readOver } from './base.ts'
 import { createDeltaEncoder } from './encoder.ts'
 
 let folder: string
@@ -18,6 +18,22 @@ test.each([0, 1, 2, 3, 511, 512, 513, 65_535, 65_536])('the end of %d bytes is f
   await using file = await open(path)
   expect(await findEnd(file)).toBe(lengthBytes)
   expect(await baseLength(file, path)).toBe(lengthBytes)
+})
+
+test('a file is read into spent memory of the same length, and other content is never overwritten', async () => {
+  const content = Uint8Array.of(1, 2, 3, 4, 5)
+  const path = join(folder, 'windows')
+  await writeFile(path, content)
+  await using file = await fileBase(path)
+  const first = await file.read(0, 2)
+  expect(await readOver(file, 3, 2, first)).toBe(first)
+  expect([...first]).toEqual([4, 5])
+  expect([...(await readOver(file, 1, 1, first))]).toEqual([2])
+  const held = bytesBase(content)
+  expect([...(await readOver(held, 3, 2, await held.read(0, 2)))]).toEqual([4, 5])
+  expect([...content]).toEqual([1, 2, 3, 4, 5])
+  await utimes(path, 1, 1)
+  await expect(readOver(file, 0, 2, first)).rejects.toMatchObject({ code: 'ERR_HDE_SOURCE_CHANGED' })
 })
 
 test.skipIf(process.geteuid?.() !== 0)('a block device has the length that the kernel gives it', async () => {

@@ -25,6 +25,15 @@ export interface BaselineSource {
   base(digest: Digest): Promise<DeltaBase | undefined>
 }
 
+/** How each base of a file reads into given memory. The results of other bases may be their own content, which must not be overwritten. */
+const fillers = new WeakMap<DeltaBase, (offset: number, target: Uint8Array) => Promise<Uint8Array>>()
+
+/** Reads as `read` does, if possible into `spent`, an earlier result that is no longer needed. New memory costs more than the reading. */
+export function readOver(base: DeltaBase, offset: number, lengthBytes: number, spent: Uint8Array | undefined): Promise<Uint8Array> {
+  const fill = fillers.get(base)
+  return fill !== undefined && spent?.length === lengthBytes ? fill(offset, spent) : base.read(offset, lengthBytes)
+}
+
 /** Returns a base for bytes in memory. @public */
 export function bytesBase(bytes: Uint8Array): DeltaBase {
   checkBytes('bytes', bytes)
@@ -48,17 +57,25 @@ export function bytesBase(bytes: Uint8Array): DeltaBase {
 export async function fileBase(path: string): Promise<DeltaBase> {
   const file = await open(path, 'r')
   const opened = await disposeOnError(file, () => file.stat())
-  return {
+  const fill = async (offset: number, target: Uint8Array): Promise<Uint8Array> => {
+    await readExactly(file, path, offset, target)
+    // The change time is left out, since it also moves when the file is linked, renamed or replaced, which leaves its bytes alone.
+    const now = opened.isFile() ? await file.stat() : opened
+    if (now.size !== opened.size || now.mtimeMs !== opened.mtimeMs) throw sourceChanged(path)
+    return target
+  }
+  const base: DeltaBase = {
     lengthBytes: await disposeOnError(file, () => baseLength(file, path)),
     async read(offset, length) {
-      const bytes = await readExactly(file, path, offset, length)
-      // The change time is left out, since it also moves when the file is linked, renamed or replaced, which leaves its bytes alone.
-      const now = opened.isFile() ? await file.stat() : opened
-      if (now.size !== opened.size || now.mtimeMs !== opened.mtimeMs) throw sourceChanged(path)
-      return bytes
+      // The system would take a negative offset for the present position.
+      checkLength('offset', offset)
+      checkLength('lengthBytes', length)
+      return fill(offset, allocateBytes(length))
     },
     [Symbol.asyncDispose]: () => file.close(),
   }
+  fillers.set(base, fill)
+  return base
 }
 
 /** Joins several bases into one. Both sides must join them in the same order. Its disposal disposes all of them. @public */
@@ -109,17 +126,12 @@ function partAt(starts: Float64Array, offset: number): number {
 /** The most bytes of one read. The system allows no more than 2 GiB less a page. */
 const READ_BYTES = 1 << 28
 
-async function readExactly(file: FileHandle, path: string, offset: number, lengthBytes: number): Promise<Uint8Array> {
-  // The system would take a negative offset for the present position.
-  checkLength('offset', offset)
-  checkLength('lengthBytes', lengthBytes)
-  const bytes = allocateBytes(lengthBytes)
-  for (let done = 0; done < lengthBytes;) {
-    const { bytesRead } = await file.read(bytes, done, Math.min(READ_BYTES, lengthBytes - done), offset + done)
+async function readExactly(file: FileHandle, path: string, offset: number, bytes: Uint8Array): Promise<void> {
+  for (let done = 0; done < bytes.length;) {
+    const { bytesRead } = await file.read(bytes, done, Math.min(READ_BYTES, bytes.length - done), offset + done)
     if (bytesRead === 0) throw new RangeError(`${path} has become shorter while it was read: ${offset + done} bytes are left`)
     done += bytesRead
   }
-  return bytes
 }
 
 /**
@@ -157,9 +169,11 @@ const STEP_BYTES = 4 << 20
 export async function baseHashOf(hash: Hash, base: DeltaBase, signal?: AbortSignal): Promise<Uint8Array> {
   if (base.lengthBytes === 0) return new Uint8Array()
   const stream = hash.stream()
+  let bytes: Uint8Array | undefined
   for (let at = 0; at < base.lengthBytes; at += STEP_BYTES) {
     signal?.throwIfAborted()
-    stream.update(await base.read(at, Math.min(STEP_BYTES, base.lengthBytes - at)))
+    bytes = await readOver(base, at, Math.min(STEP_BYTES, base.lengthBytes - at), bytes)
+    stream.update(bytes)
     // Reads of a base in memory never wait, so the event loop must be given a turn.
     await setImmediate()
   }

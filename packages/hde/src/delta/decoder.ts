@@ -5,7 +5,7 @@ import type { HashStream } from '@dwcp/native-rdma/hash'
 import { checkBase, checkBaselines, checkOptions, withLimits } from '../arguments.js'
 import { corrupt, type HdeErrorCode } from '../errors.js'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
-import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase } from './base.js'
+import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase, readOver } from './base.js'
 import { decodeBlock, readBlock } from './block.js'
 import { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './bounds.js'
 import { checkKind, KINDS, MAX_HEAD_BYTES, readEnd, readHead, type StreamHead } from './format.js'
@@ -65,7 +65,7 @@ export function createDeltaDecoder(options: DeltaDecoderOptions = {}): DeltaDeco
         const block = readBlock(reader, head.baseBytes, limits)
         const { windowOffset, windowBytes } = block.place
         const key = `${windowOffset} ${windowBytes}`
-        if (window?.key !== key) window = { key, bytes: await held.read(windowOffset, windowBytes) }
+        if (window?.key !== key) window = { key, bytes: await readOver(held, windowOffset, windowBytes, window?.bytes) }
         return { bytes: await decodeBlock(kernels, block, window.bytes, signal), hash: block.hash }
       }
       let rawBytes = 0

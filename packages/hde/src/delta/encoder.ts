@@ -4,7 +4,7 @@ import type { Digest } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/delta'
 import { checkBase, checkBaselines, checkLength, checkOptions, checkSource } from '../arguments.js'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
-import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase } from './base.js'
+import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase, readOver } from './base.js'
 import { type BlockPlace, type EncodedBlock, encodeBlock } from './block.js'
 import { blocksOf, isStream } from './blocks.js'
 import { BLOCK_BYTES, SHORT_BLOCK_BYTES, WINDOW_BYTES } from './bounds.js'
@@ -128,7 +128,7 @@ export function createDeltaEncoder(options: DeltaEncoderOptions = {}): DeltaEnco
     for await (const block of blocksOf(object, blockBytes)) {
       signal?.throwIfAborted()
       const at = windowOffset(base.lengthBytes, offset, block.length)
-      if (window?.offset !== at) window = { offset: at, bytes: await base.read(at, windowBytes) }
+      if (window?.offset !== at) window = { offset: at, bytes: await readOver(base, at, windowBytes, window?.bytes) }
       const place: BlockPlace = { lengthBytes: block.length, windowOffset: at, windowBytes, position: offset - at }
       const choice = choose(block.length)
       const startedMs = performance.now()

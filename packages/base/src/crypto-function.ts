@@ -25,13 +25,17 @@ const REFUSED = new Uint8Array(0)
 export function cryptoFunction(): CryptoFunction {
   /** The one that was used last comes last. */
   const keys = new Map<string, KeyObject>()
+  let last: { readonly kind: string; readonly type: string; readonly base64: string; readonly key: KeyObject } | undefined
   const keyOf = (kind: string, type: string, base64: string): KeyObject => {
+    // Comparing the texts is quicker than joining and hashing them.
+    if (last?.base64 === base64 && last.kind === kind && last.type === type) return last.key
     const name = `${kind} ${type} ${base64}`
     // `Buffer.from` would leave the key in Node's pool, which other buffers share.
     const key = keys.get(name) ?? readKey(kind, type, Uint8Array.fromBase64(base64))
     keys.delete(name)
     keys.set(name, key)
     for (const oldest of keys.keys()) if (keys.size > KEPT_KEYS) keys.delete(oldest)
+    last = { kind, type, base64, key }
     return key
   }
   return (request) => {
@@ -41,7 +45,8 @@ export function cryptoFunction(): CryptoFunction {
     if (headBytes < 0 || data.length > MAX_DATA_BYTES) return REFUSED
     try {
       const [operation, kind, type, base64, hash = null, saltLength = null, signature] = JSON.parse(bytes.toString('latin1', 0, headBytes))
-      if (![kind, type, base64].every((text) => typeof text === 'string') || (hash !== null && !HASHES.includes(hash))) return REFUSED
+      if (typeof kind !== 'string' || typeof type !== 'string' || typeof base64 !== 'string') return REFUSED
+      if (hash !== null && !HASHES.includes(hash)) return REFUSED
       const key = keyOf(kind, type, base64)
       if (operation === 'publicKey') return (key.type === 'public' ? key : createPublicKey(key)).export({ format: 'raw-public' })
       const padding = saltLength === null ? {} : { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength }

@@ -34,7 +34,8 @@ export function refuse(what: string): never {
 /** @param names - Those that the operation knows. */
 export function algorithmOf<Name extends string>(value: unknown, names: readonly Name[]): Algorithm<Name> {
   const given: Algorithm['given'] = isObject(value) ? Object(value) : { name: value ?? String(value) }
-  const asked = textOf(given['name'], 'name')
+  const named = given['name']
+  const asked = typeof named === 'string' ? named : textOf(named, 'name')
   const spellings: readonly string[] = names
   // Most callers spell it as the standard does, and the search takes a tenth of a signature's time.
   const name = names[spellings.indexOf(asked)] ?? names.find((one) => one.toUpperCase() === asked.toUpperCase())

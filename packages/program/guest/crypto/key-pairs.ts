@@ -65,7 +65,10 @@ export function publicBytesOf(key: Material): Uint8Array {
 export function checkedKey(given: Material, publicBytes?: Uint8Array): Material {
   const family = familyOf(given)
   const key = { ...given, bytes: family.checked(given) }
-  if (publicBytes !== undefined && !equalBytes(publicBytesOf(key), family.checked({ ...given, type: 'public', bytes: publicBytes })))
+  if (publicBytes === undefined) return key
+  const own = publicBytesOf(key)
+  // A compressed point is compared in its stored form.
+  if (!equalBytes(own, publicBytes) && !equalBytes(own, family.checked({ ...given, type: 'public', bytes: publicBytes })))
     fail('Data', 'the public part of the key does not belong to its private part')
   return key
 }

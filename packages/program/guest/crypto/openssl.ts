@@ -12,8 +12,8 @@ export interface Scheme {
   readonly saltLength?: number | undefined
 }
 
-/** That is a signature of the longest RSA key. */
-export const MAX_RESULT_BYTES = 512
+/** That is a signature or a point of P-521. The signature of an RSA key is shorter than the key, which the request has. */
+const MAX_CURVE_RESULT_BYTES = 133
 const MAX_DATA_BYTES = 128 << 20
 const SPACE = 0x20
 const NO_DATA = new Uint8Array(0)
@@ -34,7 +34,7 @@ export function askOpenSsl(
   // No item needs an escape, and `JSON.stringify` would take as long as verifying.
   const head = utf8(`["${operation}","${kind}","${type}","${toBase64(bytes)}",${hash ? `"${hash}"` : null},${saltLength ?? null}${signed}]`)
   // The result takes the place of the request, which must be long enough for it.
-  const headBytes = Math.max(head.length, MAX_RESULT_BYTES)
+  const headBytes = Math.max(head.length, MAX_CURVE_RESULT_BYTES)
   const request = new Uint8Array(headBytes + 1 + data.length).fill(SPACE, head.length, headBytes)
   request.set(head)
   request.set(data, headBytes + 1)

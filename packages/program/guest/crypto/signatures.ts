@@ -3,10 +3,12 @@ import { type Algorithm, fail, HASHES, hashOf, integerOf } from './arguments.js'
 import { callEngine } from './engine.js'
 import { rsaSizeOf } from './key-pairs.js'
 import { engineKeyOf, type Material } from './keys.js'
-import { askOpenSsl, MAX_RESULT_BYTES, type Scheme } from './openssl.js'
+import { askOpenSsl, type Scheme } from './openssl.js'
 import { asHmacKey, compute } from './primitives.js'
 
 export const SIGNATURES: readonly string[] = ['RSASSA-PKCS1-v1_5', 'RSA-PSS', 'ECDSA', 'Ed25519', 'HMAC']
+/** That is a signature of the longest RSA key. */
+const MAX_SIGNATURE_BYTES = 512
 
 export function sign(algorithm: Algorithm, key: Material, data: Uint8Array): Uint8Array {
   if (key.name === 'HMAC') return compute('sign', {}, asHmacKey(key, hashOf(key.hash)), data)
@@ -20,7 +22,7 @@ export function sign(algorithm: Algorithm, key: Material, data: Uint8Array): Uin
 export function verify(algorithm: Algorithm, key: Material, signature: Uint8Array, data: Uint8Array): boolean {
   if (key.name === 'HMAC') return callEngine('verify', {}, engineKeyOf(asHmacKey(key, hashOf(key.hash))), signature, data) === true
   const scheme = schemeOf(algorithm, key)
-  if (signature.length <= MAX_RESULT_BYTES && askOpenSsl('verify', key, scheme, data, signature)?.[0] === 1) return true
+  if (signature.length <= MAX_SIGNATURE_BYTES && askOpenSsl('verify', key, scheme, data, signature)?.[0] === 1) return true
   checkSalt(scheme, key)
   return false
 }

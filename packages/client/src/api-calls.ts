@@ -11,7 +11,6 @@ import { digestOf, imageOf } from './upload.js'
 export interface OperationRequest {
   readonly signal?: AbortSignal | undefined
   readonly onEvent?: ((event: Readonly<Record<string, unknown>>) => unknown) | undefined
-  readonly onWarning?: ((warning: string) => void) | undefined
 }
 
 /** The beats of a stream keep a long operation from timing out. */
@@ -50,18 +49,16 @@ export async function callOperation(api: Api, path: string, body: string, option
 async function stream(
   api: Api,
   next: Parameters<typeof answersTo>[1],
-  { signal, onEvent, onWarning }: OperationRequest,
+  { signal, onEvent }: OperationRequest,
   take: Resumption['take'] = (event) => [event],
 ): Promise<Json> {
   async function* read(exchange: Exchange): AsyncIterable<{ kind: string | undefined; value: Json }> {
-    for (const value of JSON.parse(exchange.response.headers.get('dwcp-warnings') ?? '[]')) yield { kind: 'warning', value }
     for await (const { event, data } of eventsOf(exchange)) if (data !== undefined) yield { kind: event, value: JSON.parse(data) }
     throw new Error('the connection has ended before the result')
   }
   for await (const { kind, value } of answersTo(api, () => ({ ...next(), headers: HEADERS, signal }), read)) {
     if (kind === 'result') return value
-    if (kind === 'warning') onWarning?.(value)
-    else for (const event of take(value)) await onEvent?.(event)
+    for (const event of take(value)) await onEvent?.(event)
   }
 }
 

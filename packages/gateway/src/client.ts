@@ -8,4 +8,3 @@ export {
 } from './client/api-client.js'
 export { type Connected, connect, disconnect, type SocketFeed, type SocketMember } from './client/connect.js'
 export type { ConnectOptions, SocketEntry, SocketFeedOptions, SocketState } from './client/connection.js'
-export { callNameOf } from './client/strict-calls.js'

@@ -66,7 +66,7 @@ export async function serveControl(
     const name = op.replace(/^strict\//, '')
     const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined
     if (handler === undefined) {
-      const message = `there is no operation "${op.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`
+      const message = `there is no operation "${name.slice(0, 40)}"; there are ${Object.keys(handlers).join(', ')}`
       return send({ id, error: { code: 'ERR_CLI_CONTROL', message, isUnknownOperation: true } })
     }
     if (open.has(id)) throw controlError('ERR_CLI_CONTROL', `operation ${id} is under way already; number each one anew`)

@@ -3,7 +3,7 @@ import type { ProgramCalls, WorkloadClient, WorkloadRequestOptions } from '@dwcp
 import { type ApiClient, createApiClient } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { cliError, usageError } from '../errors.js'
-import { type ControlCaller, printWarning } from './call.js'
+import type { ControlCaller } from './call.js'
 
 const CONNECT_MS = 10_000
 
@@ -26,7 +26,7 @@ export async function callApi(url: string): Promise<ControlCaller> {
     using ended = new LinkedAbort(closed.signal, signal)
     try {
       // As with a socket, only the call's own signal cancels a job, and closing does not.
-      return await client.call(name, args, { signal: ended.signal, keepsJob: signal === undefined, onEvent, onWarning: printWarning })
+      return await client.call(name, args, { signal: ended.signal, keepsJob: signal === undefined, onEvent })
     } catch (error) {
       if (signal?.aborted) throw cliError('ERR_CLI_INTERRUPTED', 'the call was cancelled', error)
       const { code, message } = errorRecord(error)

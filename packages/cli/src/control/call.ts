@@ -1,6 +1,5 @@
 import type { Readable, Writable } from 'node:stream'
 import { asError, type ControlArguments, disposable, isRecord, isSystemError, onAbort, readJsonLines } from '@dwcp/base'
-import { callNameOf } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
 import { printNotice } from '../output.js'
@@ -58,11 +57,10 @@ export function createCaller(stream: { readonly input: Readable; readonly output
   const read = async (): Promise<void> => {
     for await (const value of readJsonLines(input, MAX_ANSWER_BYTES)) {
       if (!isRecord(value)) continue
-      const { id, event, error, result, warnings } = value
+      const { id, event, error, result } = value
       if (id === 0 && isRecord(error)) throw errorFrom(error)
       const each = typeof id === 'number' ? waiting.get(id) : undefined
       if (each === undefined) continue
-      if (Array.isArray(warnings)) for (const warning of warnings) printWarning(String(warning))
       if (isRecord(event)) await each.onEvent?.(event)
       else if (isRecord(error)) each.reject(errorFrom(error))
       else each.resolve(result)
@@ -78,9 +76,8 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       if (failure !== undefined) throw failure
       signal?.throwIfAborted()
       const id = ++lastId
-      const { name, refusal } = callNameOf(op, args)
       const answer = new Promise<unknown>((resolve, reject) => waiting.set(id, { onEvent, resolve, reject }))
-      output.write(`${JSON.stringify({ id, op: name, args, keepsJob: true })}\n`)
+      output.write(`${JSON.stringify({ id, op: `strict/${op}`, args, keepsJob: true })}\n`)
       let timer: NodeJS.Timeout | undefined
       using _timer = disposable(() => clearTimeout(timer))
       using _cancel = onAbort(signal, () => {
@@ -91,8 +88,6 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       })
       try {
         return await answer
-      } catch (error) {
-        throw (isUnknownOperation(error) && refusal) || error
       } finally {
         waiting.delete(id)
       }

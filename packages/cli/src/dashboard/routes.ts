@@ -42,7 +42,7 @@ export async function createRoutes(access: Access, feed: FleetFeed, isReadOnly: 
     }
     if (!access.isLoggedIn(request)) return send(response, 401, 'Log in with the link that dwcp dashboard has printed last.')
     if (target === 'GET events') return streamStates(feed, response)
-    // The connection to the node makes a call strict again where that is needed.
+    // The connection to the node makes each call strict again.
     const operation = operations.get(/^POST v1\/(?:strict\/)?(.+)$/.exec(target)?.[1] ?? '')
     if (operation !== undefined) {
       for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value)

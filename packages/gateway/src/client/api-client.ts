@@ -2,9 +2,8 @@
 import type { Operations, PreviewedOperation, WorkloadCalls } from '@dwcp/client'
 import { callOperation, callsOver, holdLock, noAnswer, openApi, resumingJobs, workloadCalls } from '@dwcp/client/transport'
 import type { DryRun } from '@dwcp/core'
-import { isDwcpError, olderMessages } from '@dwcp/interface'
+import { isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
-import { callNameOf } from './strict-calls.js'
 
 /** The arguments and the result of each operation, as `@dwcp/client` has them. */
 export type ApiOperations = {
@@ -42,13 +41,11 @@ export interface ApiCallOptions {
   readonly keepsJob?: boolean | undefined
   /** Gets the operation's events. The next one is read when the promise that it returns has settled. */
   readonly onEvent?: ((event: Readonly<Record<string, unknown>>) => unknown) | undefined
-  /** Gets a warning for each argument that the node does not know, and has ignored. */
-  readonly onWarning?: ((warning: string) => void) | undefined
 }
 
 /** A client of the HTTP API. Each method throws the node's error with its code, `ERR_GATEWAY_UNREACHABLE`, or `signal.reason`. */
 export interface ApiClient extends WorkloadCalls {
-  /** Says what an operation would destroy. @throws `ERR_CORE_OLDER_NODE` if the node has no dry run of it. */
+  /** Says what an operation would destroy. */
   call<Name extends PreviewedOperation>(
     name: Name,
     args: ApiOperations[Name]['args'] & { readonly dryRun: true },
@@ -77,12 +74,10 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
   return {
     ...workloadCalls(openApi([url], { ...access, failure })),
     async call(operation: string, args: object, given: ApiCallOptions = {}): Promise<ReturnType<typeof JSON.parse>> {
+      if (typeof operation !== 'string' || typeof (args ?? {}) !== 'object') throw new TypeError('give a name, and an object of arguments')
       const send = resumingJobs((called, json, { signal }) => {
-        const { name, refusal } = callNameOf(called, JSON.parse(json))
-        const listeners = called === operation && given
-        return callOperation(api, refusal ? name : encodeURIComponent(name), json, { ...listeners, signal }).catch((error: unknown) =>
-          Promise.reject((isUnknownRoute(error) && refusal) || error),
-        )
+        const onEvent = called === operation ? given.onEvent : undefined
+        return callOperation(api, `strict/${encodeURIComponent(called)}`, json, { onEvent, signal })
       }, given.keepsJob)
       const { signal = new AbortController().signal } = given
       const answer =
@@ -93,6 +88,3 @@ export function createApiClient(url: string, options: ApiClientOptions = {}): Ap
     },
   }
 }
-
-const isUnknownRoute = (error: unknown): boolean =>
-  isDwcpError(error) && (error.details['isUnknownOperation'] === true || olderMessages.lacksOperation(error.message))

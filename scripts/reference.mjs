@@ -27,9 +27,9 @@ const COMMON = words(`Address Clock ClusterId CredentialSource Digest DwcpError 
   MemberState NetworkMode NodeId PeerTrust Principal PublishedPortStatus Quantiles Snapshot TlsCredentials TrafficClass TrustDomain
   UpgradeReport WorkloadId WorkloadImage`)
 /** The facade exports these for the packages that extend it. */
-const OF_EXTENSIONS = words(`allowedHosts ArrivalOptions BackupAccess backupInWords callAsTenant CarryToCluster CheckpointReport CopyOptions
+const OF_EXTENSIONS = words(`allowedHosts ArrivalOptions BackupAccess backupInWords callAsTenant CheckpointReport CopyOptions
   createPrecopyPolicy DeclaredEnv DeclaredMachine DeclaredWorkload Departure deriveStatus EffectUse Feature HandOverAccess hasUpgradedMethod
-  ImageAccess LastBackup LogShipping MachineBackups MembershipTransport MigrationTarget ModuleTraits moduleTraits NodeExtensions Overflow
+  ImageAccess LastBackup LogShipping MachineBackups MembershipTransport MigrationTarget ModuleTraits moduleTraits NodeExtensions
   PrecopyDecision PrecopyPolicyOptions programOfShard rolloutBucket RoundMeasurements SECRETS_PREFIX shardedModule SliceInput StatusFacts
   statusInWords unshardedModule usesV3`)
 const linkTo = (path) => path.replace(/^([^.]+)\.(.*)$/, '{@link "@dwcp/$1".$2 $2}')

@@ -114,7 +114,7 @@ const CASES = {
       '--port',
       `${port}:${GUEST_PORT}`,
       '--durable',
-      '--take-over',
+      '--failover-after',
       '30s',
     ]
     await promisify(execFile)(process.execPath, [DWCP, ...start, '--memory', '128MiB', '--disk', '256MiB'])

@@ -16,8 +16,8 @@ test.each([
   ['--replicas', '1'],
   ['--durable', '--replicas', 'two'],
   ['--drain-timeout', '5'],
-  ['--take-over', '1s'],
-  ['--durable', '--take-over', '0s'],
+  ['--failover-after', '1s'],
+  ['--durable', '--failover-after', '0s'],
 ])('run refuses %s %s', async (...flags) => {
   expect((await run('run', 'kv', ...flags)).status).toBe(2)
 })

@@ -36,7 +36,7 @@ test('flags are set, shown, killed and restored, and a node that does not answer
   expect(killed).toMatchObject({ status: 1, stderr: expect.stringContaining('the change is made, but b did not answer') })
   expect(killed.stdout).toMatch(/^the kill switch is on[^]*a +v1\nb +unknown/)
   await start(home, 'b', { join: [a.node.address] })
-  await expect.poll(async () => (await a.flags('restore')).stdout, WAIT).toMatch(/a +v3\nb +v3/)
+  await expect.poll(async () => (await a.flags('unkill')).stdout, WAIT).toMatch(/a +v3\nb +v3/)
 })
 
 test('a rollout names the nodes of each step, and is followed to its end or stopped', async () => {

@@ -96,7 +96,7 @@ test.each(['', 'static sleeps = true'])(
     await order('b', 'upgrade', 'files', join(home, '2.js'))
     await b.close()
     await restartAndExpect(2)
-    await order('a', 'revert', 'files', '--yes')
+    await order('a', 'discard-upgrade', 'files', '--yes')
     await restartAndExpect(1)
     const c = await nodeIn(home, 'c')
     await a.migrate('files', c.address)

@@ -67,7 +67,7 @@ test.each([
   const node = await startMembers(ids, { members: ['a', 'b', 'c'] })
   expect(await textsOf(node)).toEqual(KEYS)
   // The owner may have a newer copy, so its keeper waits until it is buried.
-  if (!ids.includes('a')) await node.ownership.endEverythingOfDeadNode('a')
+  if (!ids.includes('a')) await node.ownership.declareNodeDead('a')
   await expectEveryAnswer(node)
   expect(await node.state.map('leases').get('first', { consistency: 'strong' })).toBe('strong')
 })

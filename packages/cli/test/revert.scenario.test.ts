@@ -88,7 +88,7 @@ test('a dry run says what an upgrade would do, and changes nothing', LONG, async
   for (const object of objects) expect(await node.program<Shop>('shop', object).fields()).toEqual(['sold', 'stock', 'greet'])
   await node.program<Shop>('shop').sell('tea')
   expect(keys).toHaveLength(objects.length + 1)
-  expect((await on('a', 'revert', 'shop', '--yes')).stderr).toContain('ERR_CORE_NO_FORMER_STATE')
+  expect((await on('a', 'discard-upgrade', 'shop', '--yes')).stderr).toContain('ERR_CORE_NO_FORMER_STATE')
 })
 
 test('a revert brings back the former heap of each shard, and repeats no key, position or random number', LONG, async () => {
@@ -104,12 +104,12 @@ test('a revert brings back the former heap of each shard, and repeats no key, po
     await node.upgrade('shop', modules.second)
     sales.push(await shop().sell('lost'), await shop().sell('lost too'))
     newcomers.push((await shop(`new ${round}`).sell('lost')).next)
-    expect(await on('a', 'revert', 'shop')).toMatchObject({
+    expect(await on('a', 'discard-upgrade', 'shop')).toMatchObject({
       status: 2,
       stderr: expect.stringMatching(/lose all that was written since.*--yes/s),
     })
     expect(await shop().greeting()).toBe('new')
-    expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
+    expect(await on('a', 'discard-upgrade', 'shop', '--yes')).toMatchObject({ status: 0 })
     for (const object of objects) expect(await shop(object).fields()).toEqual(['sold', 'stock', 'greet'])
     expect(await shop().greeting()).toBe(2 + round)
     const used = Math.max(...sales.map(({ next }) => next))
@@ -120,7 +120,10 @@ test('a revert brings back the former heap of each shard, and repeats no key, po
     expect((await shop(`new ${round}`).sell('again')).next).toBeGreaterThan(Math.max(...newcomers))
   }
   expect([new Set(keys).size, new Set(sales.map(({ uuid }) => uuid)).size]).toEqual([keys.length, sales.length])
-  expect([kept('a'), (await on('a', 'revert', 'shop', '--yes')).stderr]).toEqual([[], expect.stringContaining('ERR_CORE_NO_FORMER_STATE')])
+  expect([kept('a'), (await on('a', 'discard-upgrade', 'shop', '--yes')).stderr]).toEqual([
+    [],
+    expect.stringContaining('ERR_CORE_NO_FORMER_STATE'),
+  ])
 })
 
 test('the former state outlives a restart, follows a move, is verified, and goes with its workload', LONG, async () => {
@@ -140,10 +143,10 @@ test('the former state outlives a restart, follows a move, is verified, and goes
   const [file = ''] = kept('b')
   const bytes = readFileSync(file)
   writeFileSync(file, Buffer.from(bytes).fill(7, bytes.length - 20_000, bytes.length - 19_000))
-  expect((await on('a', 'revert', 'shop', '--yes')).status).toBe(1)
+  expect((await on('a', 'discard-upgrade', 'shop', '--yes')).status).toBe(1)
   expect(await a.program<Shop>('shop').greeting()).toBe('new')
   writeFileSync(file, bytes)
-  const reverted = await on('a', 'revert', 'shop', '--yes')
+  const reverted = await on('a', 'discard-upgrade', 'shop', '--yes')
   expect(reverted.status, reverted.stderr).toBe(0)
   expect(reverted.stderr).toMatch(/this loses all that \S+ has written since its last upgrade; no backup/)
   await b.close()
@@ -166,7 +169,7 @@ test('the loop does not upgrade a reverted workload again, until its spec change
   }
   await expect.poll(async () => (await apply('first')).status, WAIT).toBe(0)
   expect(await apply('second')).toMatchObject({ status: 0 })
-  expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
+  expect(await on('a', 'discard-upgrade', 'shop', '--yes')).toMatchObject({ status: 0 })
   await expect.poll(async () => (await on('a', 'get')).stdout, WAIT).toMatch(/halted.*reverted/)
   expect(await node.program<Shop>('shop').greeting()).toBe(1)
   expect(await apply('first')).toMatchObject({ status: 0 })
@@ -184,7 +187,7 @@ test('a declared upgrade is carried out once in each shard, however often and wh
   await expect.poll(() => b.fleet.supports('a', 'jobs') && b.fleet.workloads().length, WAIT).toBe(2)
   await Promise.all([a, a, b].map(({ fleet }) => fleet.upgrade('shop', modules.third, { isDeclared: true })))
   expect(await greetings()).toEqual([1, 1, 1, 1])
-  expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
+  expect(await on('a', 'discard-upgrade', 'shop', '--yes')).toMatchObject({ status: 0 })
   expect(await greetings()).toEqual([2, 2, 2, 2])
   for (let round = 0; round < 2; round++) await a.upgrade('shop', modules.third)
   expect(await greetings()).toEqual([1, 1, 1, 1])
@@ -212,7 +215,7 @@ test('the loop names what its upgrade drops, and does not undo a manual one', LO
   expect((await on('a', 'upgrade', 'shop', fileOf('second'))).stdout).toContain('the loop has halted')
   await expect.poll(async () => (await on('a', 'get')).stdout, WAIT).toMatch(/halted.*upgraded by hand/)
   expect(await node.program<Shop>('shop').greeting()).toBe('new')
-  expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
+  expect(await on('a', 'discard-upgrade', 'shop', '--yes')).toMatchObject({ status: 0 })
   await expect.poll(state, WAIT).toBe('running')
   expect((await control.records({ subject: 'shop' })).filter(({ what, who }) => who === 'loop' && what === 'halt')).toHaveLength(2)
   expect(await node.program<Shop>('shop').greeting()).toBe(1)

@@ -27,7 +27,7 @@ export interface DiskStatus {
   readonly fault?: "failed" | "full"
 }
 
-/** The ports that one node publishes for one workload. */
+/** An entry of `doors` in the result of the operation `status`. */
 // biome-ignore format: it is generated
 export interface DoorStatus {
   readonly workload: string

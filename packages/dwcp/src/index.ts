@@ -345,7 +345,7 @@ export {
 export type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from './durable/copy-types.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export type { BackupAccess, CheckpointReport, CopyOptions, MachineBackups } from './extensions/backup-types.js'
-export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './extensions/hand-over-types.js'
+export type { ArrivalOptions, Departure, HandOverAccess } from './extensions/hand-over-types.js'
 export type { ImageAccess } from './extensions/image-types.js'
 export type { NodeExtensions } from './extensions/node-extensions.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'

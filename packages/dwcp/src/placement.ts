@@ -27,7 +27,6 @@ export {
   type RebalancePlan,
   type Selection,
   type TaskOutcome,
-  type Unplaceable,
   type Unschedulable,
   type UtilisationPolicy,
 } from '@dwcp/itp'

@@ -34,7 +34,4 @@ test('a package adds a target, which gets the orders with its scheme, and those 
     ['auto', 'ERR_CORE_NO_ROOM'],
   ] as const)
     await expect(node.fleet.migrate('store', to)).rejects.toMatchObject({ code })
-
-  using _released = node.handOvers.carryWith(async (workload, cluster) => reportOf(workload, cluster), full)
-  expect(await node.fleet.migrate('store', 'cluster:paris')).toMatchObject({ to: 'paris' })
 })

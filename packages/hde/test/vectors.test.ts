@@ -77,7 +77,7 @@ test('the start frame of the page asks for its baseline', async () => {
 
 test('the start frame of the page asks for each of its siblings', async () => {
   const [, hex = ''] = /looks into `sha-256:0102` and `sha-256:0304`\n\n```text\n(\w+)/.exec(page) ?? []
-  const codec = createCodec({ siblingBaselines: 2 })
+  const codec = createCodec({ sharedBaselines: 2 })
   const held = codec.encoder({ ...options, workload: 'sibling' })
   await held.encode({ kind: 'stopped' })
   held.close('sha-256:0102')

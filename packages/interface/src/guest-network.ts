@@ -23,7 +23,7 @@ export interface PlacedGuest extends GuestPorts {
   readonly isGone: boolean
 }
 
-/** The ports that one node publishes for one workload. @deprecated since 3.2 — use {@link PublishedPortStatus}. */
+/** An entry of `doors` in the result of the operation `status`. */
 export interface DoorStatus extends PublishedPortStatus {}
 
 /** The ports that one node publishes for one workload, wherever that runs. */

@@ -64,8 +64,6 @@ export interface ExportControl {
   readonly signal: AbortSignal
   /** Present only if the workload has said by `canPipe` that it uses it. Pages that it does not carry are yielded with their bytes. */
   readonly pipe?: PagePipe
-  /** @deprecated since 3.2 — the engine no longer sets it; use {@link ExportControl.pipe}. */
-  readonly takesCopies?: boolean
   /**
    * Whether the state should be kept after `release`. This pays off on a link on which a workload that comes back sends only its
    * changes. @defaultValue false

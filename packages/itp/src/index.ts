@@ -4,7 +4,7 @@ export type { ItpErrorCode } from './errors.js'
 export type { Constraint } from './fleet/constraint.js'
 export type { SelectOptions } from './placement/choose-node.js'
 export type { Objective, ObjectiveTerm, ObjectiveWeights } from './placement/objectives.js'
-export type { Placement, Unplaceable, Unschedulable } from './placement/place-tasks.js'
+export type { Placement, Unschedulable } from './placement/place-tasks.js'
 export {
   createPlacer,
   createSelector,

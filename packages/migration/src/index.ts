@@ -1,7 +1,5 @@
 export type {
   DurableArrivalTarget,
-  /** @deprecated Use {@link IncomingWorkload}. */
-  IncomingWorkload as Arrived,
   IncomingWorkload,
 } from './engine/incoming-migration.js'
 export type { Arrival } from './engine/incoming-migrations.js'
@@ -21,17 +19,9 @@ export type {
 export { createMigrator, type Migrator, type MigratorOptions } from './engine/migrator.js'
 export {
   createPrecopyPolicy,
-  /** @deprecated Use {@link createPrecopyPolicy}. */
-  createPrecopyPolicy as createRoundPolicy,
   type PrecopyDecision,
-  /** @deprecated Use {@link PrecopyDecision}. */
-  type PrecopyDecision as RoundDecision,
   type PrecopyPolicyOptions,
-  /** @deprecated Use {@link PrecopyPolicyOptions}. */
-  type PrecopyPolicyOptions as RoundPolicyOptions,
   type RoundMeasurements,
-  /** @deprecated Use {@link RoundMeasurements}. */
-  type RoundMeasurements as RoundFacts,
 } from './engine/precopy-policy.js'
 export type { MigrationErrorCode } from './errors.js'
 export type { FormerWorkloads } from './ownership/former-workloads.js'

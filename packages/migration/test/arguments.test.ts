@@ -18,7 +18,7 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['checkMigrateOptions', 'downtimeMs', () => migration.checkMigrateOptions({ downtimeMs: wrong('100') })],
   ['resolveLimits', 'limits.stallTimeoutMs', () => migration.resolveLimits({ stallTimeoutMs: 2 ** 31 })],
   ['createPrecopyPolicy', 'maxRounds', () => migration.createPrecopyPolicy(wrong({ downtimeMs: 1 }))],
-  ['createRoundPolicy', 'downtimeMs', () => migration.createRoundPolicy(wrong({ downtimeMs: -1, maxRounds: 1 }))],
+  ['createPrecopyPolicy', 'downtimeMs', () => migration.createPrecopyPolicy(wrong({ downtimeMs: -1, maxRounds: 1 }))],
   ['openJournal', 'directory', () => migration.openJournal(wrong(7))],
   ['createJournalOwnership', 'journal', () => createJournalOwnership('a', wrong({ transport }))],
   ['createJournalOwnership', 'inquiryTimeoutMs', () => createJournalOwnership('a', wrong({ journal, transport, inquiryTimeoutMs: 0 }))],

@@ -5,8 +5,6 @@ import type { ConfigurationState } from '../raft/configuration.js'
 export interface MemberChanges {
   readonly add?: readonly NodeId[]
   readonly addLearners?: readonly NodeId[]
-  /** @deprecated Use {@link MemberChanges.addLearners}. */
-  readonly learn?: readonly NodeId[]
   readonly remove?: readonly NodeId[]
   /** Switches the protocol, in a new epoch. Any member may be asked for this. */
   readonly protocol?: 'raft' | 'pbft'
@@ -87,8 +85,6 @@ export interface Group extends ReplicatedLog, AsyncDisposable {
    * @throws the same errors as `reconfigure`.
    */
   startNextEpoch(members: readonly NodeId[], options: { readonly reason: string; readonly signal?: AbortSignal }): Promise<void>
-  /** @deprecated Use {@link Group.startNextEpoch}. */
-  succeed(members: readonly NodeId[], options: { readonly reason: string; readonly signal?: AbortSignal }): Promise<void>
   /**
    * Hands leadership to another voter. Resolves once this member no longer leads.
    *

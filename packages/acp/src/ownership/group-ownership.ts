@@ -47,8 +47,6 @@ export interface GroupOwnershipOptions {
   readonly timeoutMs?: number
   /** The longest time in which a member notices that it is cut off from the group. @defaultValue 10,000 */
   readonly failureTimeoutMs?: number
-  /** @deprecated Use {@link GroupOwnershipOptions.failureTimeoutMs}. */
-  readonly silenceMs?: number
   /**
    * What `hold` does when this member is cut off. With `'go on'` the workload keeps running. That is safe, because an active workload goes
    * to nobody else without its owner. With `'stop'`, `hold` reports the workload as lost, even if this node still owns it. Choose that if
@@ -57,8 +55,6 @@ export interface GroupOwnershipOptions {
    * @defaultValue `'go on'`
    */
   readonly onPartition?: 'go on' | 'stop'
-  /** @deprecated Use {@link GroupOwnershipOptions.onPartition}. */
-  readonly whenCutOff?: 'go on' | 'stop'
   readonly clock?: Clock
 }
 
@@ -103,8 +99,6 @@ export interface GroupOwnership extends DurableOwnership {
    * @throws `ERR_OWNERSHIP_EPOCH`, `ERR_OWNERSHIP_REFUSED`, `ERR_OWNERSHIP_OUTCOME_UNKNOWN`
    */
   nameKeeper?(grant: Grant, keeper: NodeId): Promise<Grant>
-  /** @deprecated Use {@link GroupOwnership.declareNodeDead}. */
-  endEverythingOfDeadNode(node: NodeId, options?: { readonly signal?: AbortSignal }): Promise<number>
 }
 
 const TIMEOUT_MS = 10_000
@@ -132,9 +126,9 @@ export function ownershipOf(place: ReplicatedLog | Kv, self: NodeId, options: Gr
   const { clock = systemClock, name = 'ownership', timeoutMs = TIMEOUT_MS } = options
   checkString('name', name)
   checkObject('clock', clock, 'monotonicMs', 'after')
-  for (const option of ['timeoutMs', 'failureTimeoutMs', 'silenceMs'] as const)
+  for (const option of ['timeoutMs', 'failureTimeoutMs'] as const)
     if (options[option] !== undefined) checkPositive(option, options[option], { max: TIMER_MS_MAX })
-  checkOneOf('onPartition', options.onPartition ?? options.whenCutOff ?? 'go on', ['go on', 'stop'])
+  checkOneOf('onPartition', options.onPartition ?? 'go on', ['go on', 'stop'])
   if (!('mount' in place)) {
     const keys = new OwnershipKeys(name)
     const records = new KvRecords(place, keys, clock)
@@ -163,8 +157,7 @@ class AgreedOwnership implements GroupOwnership {
   #isCatchingUp = false
 
   constructor(self: NodeId, records: LocalRecords, storeOf: (node: NodeId) => OwnershipStore, options: GroupOwnershipOptions) {
-    const { clock = systemClock, silenceMs = FAILURE_TIMEOUT_MS, failureTimeoutMs = silenceMs } = options
-    const { whenCutOff = 'go on', onPartition = whenCutOff } = options
+    const { clock = systemClock, failureTimeoutMs = FAILURE_TIMEOUT_MS, onPartition = 'go on' } = options
     this.#self = self
     this.#clock = clock
     this.#records = records
@@ -302,10 +295,6 @@ class AgreedOwnership implements GroupOwnership {
     checkString('node', node)
     if (node === this.#self) throw new RangeError(`"${node}" is this node, which is not dead`)
     return this.#endWorkloadsOf(node, encodeEnding('node-dead', `"${node}" was declared dead by "${this.#self}"`), signal)
-  }
-
-  endEverythingOfDeadNode(node: NodeId, options?: { readonly signal?: AbortSignal }): Promise<number> {
-    return this.declareNodeDead(node, options)
   }
 
   endFormerRun({ signal }: { readonly signal?: AbortSignal } = {}): Promise<number> {

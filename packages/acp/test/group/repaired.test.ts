@@ -52,7 +52,7 @@ test('a member whose loss was repaired begins a successor of its cluster; one th
   for (const isRepaired of [true, false]) {
     const transport = createMemoryNetwork().transport('a')
     const storage = await damaged({ isRepaired })
-    await using group = await joinGroup({ members: [], transport, storage, cluster: 'next', successorOf: 'dwcp' })
+    await using group = await joinGroup({ members: [], transport, storage, cluster: 'next', recoverFromCluster: 'dwcp' })
     expect(group.status().members.incoming).toEqual(isRepaired ? ['a'] : [])
   }
 })

@@ -46,7 +46,7 @@ test('what a new member says first is applied, though the others have forgotten 
   const log = group.mount('loud', new Loud())
   for (let command = 0; command < 75; command += 1) await log.propose(text(`${command}`), { id: `${command}`, version: 1 })
   const fresh = (await testGroup.join('b', new Map(), { members: [] })).group.mount('loud', new Loud())
-  const adding = group.reconfigure({ learn: ['b'] })
+  const adding = group.reconfigure({ addLearners: ['b'] })
   expect(await fresh.propose(text('fresh'), { id: 'fresh', version: 1 })).toMatchObject({ epoch: 1 })
   await adding
 })

@@ -90,7 +90,7 @@ test.runIf(isInstalled)('over etcd, a dead node is buried by another, and a node
   await a.ownership.activate(await a.ownership.create('given'))
   await a.ownership.transfer('given', 1, 'b')
   const held = a.ownership.hold({ workload: 'w7', epoch: 1, owner: 'b', active: true })[Symbol.asyncIterator]().next()
-  expect(await a.ownership.endEverythingOfDeadNode('b')).toBe(100)
+  expect(await a.ownership.declareNodeDead('b')).toBe(100)
   expect(await held).toMatchObject({ value: { kind: 'lost', reason: expect.stringContaining('declared dead') } })
   expect(await a.ownership.current('given')).toEqual({ workload: 'given', epoch: 3, owner: 'a', active: false })
   expect(await a.ownership.create('w7')).toMatchObject({ epoch: 2 })
@@ -103,12 +103,12 @@ test.runIf(isInstalled)('over etcd, what a node said before it was declared dead
   const a = await wired('a', 'void/')
   const b = await wired('b', 'void/')
   const grant = await b.ownership.activate(await b.ownership.create('w'))
-  await a.ownership.endEverythingOfDeadNode('b')
+  await a.ownership.declareNodeDead('b')
   await expect(b.ownership.transfer('w', grant.epoch, 'a')).rejects.toMatchObject({ code: 'ERR_OWNERSHIP_EPOCH' })
 })
 
 test.runIf(isInstalled)('over etcd, a node that is cut off finds out', async () => {
-  const { cable, ownership } = await wired('a', 'cut/', { silenceMs: 1000, whenCutOff: 'stop' })
+  const { cable, ownership } = await wired('a', 'cut/', { failureTimeoutMs: 1000, onPartition: 'stop' })
   const grant = await ownership.activate(await ownership.create('w'))
   const held = ownership.hold(grant)[Symbol.asyncIterator]().next()
   cable.isSilent = true

@@ -26,7 +26,6 @@ export interface DurableFlags {
   readonly replicas?: number
   readonly waitForCopies?: boolean
   readonly failoverAfter?: number
-  readonly takeOver?: number
 }
 
 /** A replica waits for two heartbeats in any case. */
@@ -89,17 +88,15 @@ export function addDurableFlags(command: Command): Command {
     )
     .option('--wait-for-copies', 'hold answers back while there are fewer copies than wanted')
     .parsed('--failover-after <duration>', 'how long the owner may be silent before a replica takes its place (default: 3s)', parseFailover)
-    .parsed('--take-over <duration>', 'the deprecated name of --failover-after', parseFailover)
-    .conflicts('failoverAfter')
 }
 
 /** Returns undefined without `--durable`. @throws `ERR_CLI_USAGE` */
-export function readDurable({ durable, failoverAfter, replicas, takeOver, waitForCopies }: DurableFlags): DurableOptions | undefined {
+export function readDurable({ durable, failoverAfter, replicas, waitForCopies }: DurableFlags): DurableOptions | undefined {
   // Operations know only this name.
-  const takeOverMs = failoverAfter ?? takeOver
+  const takeOverMs = failoverAfter
   if (durable) return { ...withoutUndefined({ replicas, takeOverMs }), ...(waitForCopies ? { whenFewer: 'wait' } : {}) }
   if (replicas !== undefined || waitForCopies) throw usageError('--replicas and --wait-for-copies need --durable')
-  if (takeOverMs !== undefined) throw usageError(`${takeOver === undefined ? '--failover-after' : '--take-over'} needs --durable`)
+  if (takeOverMs !== undefined) throw usageError('--failover-after needs --durable')
   return undefined
 }
 

@@ -18,7 +18,6 @@ export function addDeltaCommand(program: Command): void {
     .repeated('--base <file>', 'a file that the receiver has; can be repeated, in the same order on both sides', String, 'none')
     .requiredOption('-o, --output <file>', 'where to write; - is the standard output')
     .choice('--level <level>', 'favour speed or size', LEVELS, 'balanced')
-    .option('--compatible', 'write a format that dwcp 3.0.0-alpha.0 can read; images of memories take more bytes')
     .option('--force', 'replace the output file if it exists')
     .json()
     .action(async (target: string, flags: EncodeFlags) => (await import('./delta.js')).encodeFile(target, flags))

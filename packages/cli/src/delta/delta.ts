@@ -20,7 +20,6 @@ import { formatBytes, formatSpeed } from '../units.js'
 
 export interface EncodeFlags extends DecodeFlags {
   readonly level: DeltaLevel
-  readonly compatible?: boolean
 }
 
 export interface DecodeFlags {
@@ -45,14 +44,14 @@ const STANDARD_STREAM = '-'
 const READ_BYTES = 1 << 20
 
 export async function encodeFile(path: string, flags: EncodeFlags): Promise<void> {
-  const { base: paths, output: outputPath, level, compatible, force, json } = flags
+  const { base: paths, output: outputPath, level, force, json } = flags
   const screen = reportScreen(outputPath)
   const output = outputFor(json, screen)
   using signal = listenForInterruption()
   using display = await createProgressDisplay(output, screen)
   await using file = path === STANDARD_STREAM ? undefined : await openBase(path)
   await using base = joinedBase(await openBases(paths))
-  const encoder = createDeltaEncoder({ level, memories: !compatible })
+  const encoder = createDeltaEncoder({ level, memories: true })
   const startedMs = performance.now()
   display.begin(path)
   const onProgress = ({ rawBytes }: { readonly rawBytes: number }): void => display.amount(rawBytes, file?.lengthBytes)
@@ -63,8 +62,6 @@ export async function encodeFile(path: string, flags: EncodeFlags): Promise<void
   const { rawBytes, wireBytes, literalBytes, patchBytes, memoryBytes } = encoder.stats()
   const ratio = wireBytes > 0 ? rawBytes / wireBytes : 1
   output.line(`${formatBytes(rawBytes)} became ${formatBytes(wireBytes)} (${ratio.toFixed(1)}:1) in ${formatSpeed(rawBytes, totalMs)}`)
-  if (memoryBytes > 0)
-    output.line('described as pages of a memory, which dwcp 3.0.0-alpha.0 does not read: --compatible writes what it reads')
   output.record({ rawBytes, wireBytes, ratio, literalBytes, patchBytes, memoryBytes, totalMs, level, output: outputPath })
 }
 

@@ -44,9 +44,7 @@ export function addFlagsCommand(program: Command): void {
   order('kill', 'make all components of all nodes behave as in v1, at once').action((options: CommonFlags) =>
     ask('flags.kill', {}, options),
   )
-  order('unkill', 'undo the kill switch; the name restore is deprecated')
-    .alias('restore')
-    .action((options: CommonFlags) => ask('flags.restore', {}, options))
+  order('unkill', 'undo the kill switch').action((options: CommonFlags) => ask('flags.restore', {}, options))
   command('rollout', 'bring v3 to more and more nodes, and roll back if these regress')
     .option('--steps <percentages>', 'the share of the nodes in each step (default: 10,50,100)', parseSteps)
     .parsed('--wait <duration>', 'how long each step is watched (default: 5min)', parseDuration)

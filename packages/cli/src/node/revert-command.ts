@@ -11,10 +11,9 @@ type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
 
 export function addRevertCommand(program: Command): void {
   addDirectoryFlag(program.command('discard-upgrade'))
-    .alias('revert')
     .summary('undo the last upgrade, and lose what a program has written since')
     .description(
-      'Returns a durable workload to the program and the state that it had before its last upgrade, for 24 hours after that. All that was written since is lost, so it asks first. To keep the data, upgrade to the former code instead. The machine of a container image reboots into its former version, and keeps its volumes as they are. The name revert is deprecated.',
+      'Returns a durable workload to the program and the state that it had before its last upgrade, for 24 hours after that. All that was written since is lost, so it asks first. To keep the data, upgrade to the former code instead. The machine of a container image reboots into its former version, and keeps its volumes as they are.',
     )
     .argument('<workload>')
     .expects()

@@ -40,7 +40,6 @@ export function addEnvCommands(program: Command): void {
       )
     })
   subcommand(env, 'delete', 'delete settings')
-    .alias('unset')
     .argument('<NAME...>')
     .expects()
     .yes()

@@ -57,7 +57,6 @@ export function addStateCommand(program: Command): void {
     })
   strong('get <map> <key>', 'Prints a value: a text as it is, and anything else as JSON.').action(get)
   strong('delete <map> <key>', 'Deletes a key, and waits until other nodes know that.')
-    .alias('del')
     .yes()
     .dryRun()
     .action(async (map: string, key: string, flags: StateFlags & ConfirmFlags) => {

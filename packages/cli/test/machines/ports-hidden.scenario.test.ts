@@ -36,7 +36,7 @@ test.runIf(canRunGuest && IS_WHOLE)(
     const a = await startHidden('a')
     const b = await startHidden('b')
     const portOf = (node: DwcpNode, wanted: number): Promise<number> =>
-      vi.waitUntil(() => node.doors()[0]?.ports.find(({ guestPort }) => guestPort === wanted)?.port ?? 0, SOON)
+      vi.waitUntil(() => node.publishedPorts()[0]?.ports.find(({ guestPort }) => guestPort === wanted)?.port ?? 0, SOON)
 
     await a.run({ machine: 'guest' })
     await lab.through(await portOf(b, 80)).bootId()

@@ -35,7 +35,7 @@ describe.runIf(canRunGuest)('a Linux guest with ports', { timeout: LIMIT_MS }, (
   let inPause: (() => void) | undefined
   const portOf = (node: DwcpNode, guestPort: number, id = 'guest'): number =>
     node
-      .doors()
+      .publishedPorts()
       .find(({ workload }) => workload === id)
       ?.ports.find((port) => port.guestPort === guestPort)?.port ?? 0
   const shell = (script: string, node = c) => lab.through(portOf(node, 80)).shell(script)
@@ -166,8 +166,8 @@ describe.runIf(canRunGuest)('a Linux guest with ports', { timeout: LIMIT_MS }, (
 
   test('loses its ports on all nodes when it ends', async () => {
     await c.end('guest')
-    expect(c.doors()).toEqual([])
-    await expect.poll(() => a.doors().flatMap(({ ports }) => ports), SOON).toEqual([])
+    expect(c.publishedPorts()).toEqual([])
+    await expect.poll(() => a.publishedPorts().flatMap(({ ports }) => ports), SOON).toEqual([])
   })
 })
 

@@ -109,7 +109,7 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     await logged('a', 'size 1')
     expect(await on('a', 'ps')).toContain('app: volume data at /var/data, 8')
     const first = (await statusOn('a'))?.image?.id
-    await expect(on('a', 'revert', 'app', '--yes')).rejects.toThrow('no former version')
+    await expect(on('a', 'discard-upgrade', 'app', '--yes')).rejects.toThrow('no former version')
 
     await on('a', 'grow-disk', 'app', '350MiB', '--disk', '2')
     expect(await on('a', 'upgrade', 'app', '--image', image('two'), '--env', 'WORD=!', ...QUICK)).toContain('now')
@@ -120,7 +120,7 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     await on('a', 'upgrade', 'app', '--image', image('two'))
     await expect(on('a', 'upgrade', 'app', '--image', image('more', { Volumes: { '/more': {} } }))).rejects.toThrow('--volume more:/more')
     await expect(on('a', 'upgrade', 'app', '--image', image('none', { Cmd: [] }))).rejects.toThrow('names no command')
-    expect(await on('a', 'revert', 'app', '--yes')).toContain(`runs its former image ${first?.slice(0, 12)}`)
+    expect(await on('a', 'discard-upgrade', 'app', '--yes')).toContain(`runs its former image ${first?.slice(0, 12)}`)
     await logged('a', '1 has 1 two 1 and 1 1 with')
 
     await expect(on('a', 'upgrade', 'app', '--image', image('ends'), ...QUICK)).rejects.toThrow('ended with the status 7')
@@ -152,7 +152,7 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     const a = await start('today', 'a', group)
     await Promise.all(['b', 'c'].map((id) => start('today', id, [...group, '--join', a.address])))
     await expect.poll(() => on('a', 'fleet'), WAIT).toContain('3 of 3 alive')
-    await on('a', 'start', '--image', image('1'), '--id', 'app', '--durable', '--replicas', '1', '--take-over', '10s')
+    await on('a', 'start', '--image', image('1'), '--id', 'app', '--durable', '--replicas', '1', '--failover-after', '10s')
     await logged('a', '1 has 1 and 1')
     await expect.poll(async () => (await statusOn('a'))?.durable?.keepers.length, WAIT).toBe(2)
     const { durable, epoch } = (await statusOn('a')) ?? {}
@@ -174,7 +174,7 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     await on(keeper, 'copies', 'app', '--verify')
 
     await on(keeper, 'migrate', 'app', '--to', third, '--exceed-downtime')
-    await on(keeper, 'revert', 'app', '--yes')
+    await on(keeper, 'discard-upgrade', 'app', '--yes')
     await logged(third, 'two has 1 two three three two and two two')
     await on(third, 'backup run', '--to', directoryOf('backups'))
     await on(third, 'stop', 'app')

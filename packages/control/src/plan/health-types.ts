@@ -16,8 +16,6 @@ export interface Release {
   /** The program and the settings that it has replaced, if those were failing while their own release was still watched. */
   readonly unfit?: string | undefined
   readonly unfitSettings?: string | undefined
-  /** @deprecated since 3.3.0 — it is never set, since no rollback passes a class with `upgraded`. */
-  readonly converted?: readonly string[] | undefined
   /** The fields that the new program has got with another type than it expects. */
   readonly mistyped?: readonly string[] | undefined
   /** The same for the release before. Going back does no harm to those fields. */

@@ -15,7 +15,7 @@ export function settingsFor(options: DurableOptions, needs: Needs): DurableSetti
 /** Disks and other nodes know `failoverAfterMs` by its first name. @throws RangeError */
 export function withStoredNames({ failoverAfterMs, ...options }: DurableOptions): DurableOptions {
   if (failoverAfterMs === undefined) return options
-  if (options.takeOverMs !== undefined) throw new RangeError('takeOverMs is the deprecated name of failoverAfterMs: give only one')
+  if (options.takeOverMs !== undefined) throw new RangeError('takeOverMs is the stored name of failoverAfterMs: give only one')
   return { ...options, takeOverMs: failoverAfterMs }
 }
 

@@ -5,7 +5,7 @@ import type { GroupOptions } from '@dwcp/acp'
 import { readFileLimited, replaceFile } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 
-export type GroupNames = Pick<GroupOptions, 'cluster' | 'recoverFromCluster' | 'successorOf'>
+export type GroupNames = Pick<GroupOptions, 'cluster' | 'recoverFromCluster'>
 
 const NO_GROUP = ''
 
@@ -33,7 +33,7 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
   const stored = await storedCluster(dataDirectory)
   if (stored === undefined || !(await readdir(directory)).some((name) => name.endsWith('.image'))) return
   const refusal = (problem: string): DwcpError => new DwcpError('ERR_CORE_STORED_WORKLOAD', `${directory} has durable workloads ${problem}`)
-  const expected = [clusterOf(group), group?.recoverFromCluster ?? group?.successorOf]
+  const expected = [clusterOf(group), group?.recoverFromCluster]
   if (!expected.includes(stored) && !(await isDamaged(stored, expected, join(dataDirectory, 'consensus')))) {
     if (stored === NO_GROUP) throw refusal('that ran without a group: start the node as before')
     const along = group === undefined ? '' : `, or add --successor-of ${stored} to take them along if this group succeeds that one`

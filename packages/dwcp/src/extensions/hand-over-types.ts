@@ -1,6 +1,5 @@
-import type { DwcpError, WorkloadId } from '@dwcp/interface'
+import type { WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
-import type { FleetMigrateOptions, FleetMigrationReport } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { EffectUse } from '../workloads/owned-programs.js'
 import type { CheckpointReport } from './backup-types.js'
@@ -26,12 +25,6 @@ export interface ArrivalOptions extends Omit<CheckpointReport['options'], 'durab
   readonly hold: () => Promise<void>
 }
 
-/** Hands a durable workload of this node over to a cluster. */
-export type CarryToCluster = (workload: WorkloadId, cluster: string, options: FleetMigrateOptions) => Promise<FleetMigrationReport>
-
-/** Finds a place in another cluster for a workload of this node, after `auto` has failed with `noRoom`. */
-export type Overflow = (workload: WorkloadId, options: FleetMigrateOptions, noRoom: DwcpError) => Promise<FleetMigrationReport>
-
 /** What a package needs of a member of a group in order to move durable workloads out of the group, or into it. */
 export interface HandOverAccess {
   /**
@@ -43,8 +36,6 @@ export interface HandOverAccess {
   effectsOf(workload: WorkloadId): readonly EffectUse[]
   /** Says why this node would refuse one of the effects that another has named with `effectsOf`. Undefined if it allows all. */
   whyEffectsFail(workload: WorkloadId, uses: unknown): string | undefined
-  /** Adds a target with the scheme `cluster`. @deprecated since 3.1 — use `addMigrationTarget` of the node. */
-  carryWith(carry: CarryToCluster, overflow: Overflow): Disposable
   /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_WORKLOAD_STATE` */
   depart(workload: WorkloadId): Promise<Departure>
   /** Resolves when the workload is held on this node, and has all the copies that it can get. */

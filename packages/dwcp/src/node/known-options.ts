@@ -7,13 +7,13 @@ import type { NodeOptions } from './node-options.js'
 
 const OF_NODE = [
   'id dataDirectory listen peers join advertise relay capacity labels cluster mode carriers flags tls trust membership plaintext',
-  'postQuantum encodingChoice sharedBaselines siblingBaselines baselineBytes baselineStoreBytes verifyBytesPerSecond stateBytes',
+  'postQuantum encodingChoice sharedBaselines baselineBytes baselineStoreBytes verifyBytesPerSecond stateBytes',
   'group rights control limits clock logger signal onDiskFull',
   OF_KINDS,
   'allowFetch effects effectTimeoutMs maxOpenEffects maxStreamBytes streamTimeoutMs',
 ] as const
 const OF_GROUP = [
-  'members hasGrown protocol operators commandsPerSignature cluster recoverFromCluster successorOf name snapshotEntries ownership',
+  'members hasGrown protocol operators commandsPerSignature cluster recoverFromCluster name snapshotEntries ownership',
   'electionTimeoutMs heartbeatMs appendBytes appendsInFlight entriesInFlight leaseDriftRatio longestTimeouts',
 ] as const
 const OF_LIMITS = [

@@ -64,7 +64,6 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   postQuantum: oneOf(['require']),
   encodingChoice: oneOf(['learned', 'profile']),
   sharedBaselines: amount,
-  siblingBaselines: amount,
   baselineBytes: amount,
   baselineStoreBytes: amount,
   verifyBytesPerSecond: amount,

@@ -93,7 +93,7 @@ export async function openNodeGroup(
   try {
     if (hasBegun && isAlone && !storage.logs().some((log) => log.cluster === cluster)) throw lostGroupError(cluster, dataDirectory)
     // A survivor that waits to be added only brings its workloads along. If it began a log too, there would be two groups of one name.
-    const { recoverFromCluster: _former, successorOf: _formerByOldName, ...waiting } = options
+    const { recoverFromCluster: _former, ...waiting } = options
     const group = await joinGroup({
       hasGrown: waitsForOthers,
       ...(options.members.length === 0 ? waiting : options),

@@ -125,8 +125,6 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * @defaultValue 0
    */
   readonly sharedBaselines?: number
-  /** @deprecated Use {@link NodeOptions.sharedBaselines}. */
-  readonly siblingBaselines?: number
   /** How many bytes of baselines are kept in memory. A larger one is only stored, and is read when it is needed. @defaultValue 1 GiB */
   readonly baselineBytes?: number
   /**
@@ -264,8 +262,6 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   figures(): readonly WorkloadFigures[]
   /** The ports that this node publishes for machines, wherever they run, and how many of their connections pass through it. */
   publishedPorts(): readonly PublishedPortStatus[]
-  /** @deprecated since 3.2 — use {@link DwcpNode.publishedPorts}. */
-  doors(): readonly PublishedPortStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */
   links(peer?: NodeId): readonly LinkStatus[]
   /**

@@ -300,7 +300,6 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       statuses.known(only).map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
     figures: () => table.names().map((name) => context.counter.meters.figures(name, table.find(name) ?? {})),
     publishedPorts: parts.fleet.doors,
-    doors: parts.fleet.doors,
     links(peer) {
       if (peer !== undefined) checkString('peer', peer)
       return network.links.status(peer)

@@ -336,7 +336,7 @@ async function openCodec({ clock, isV1, logger, network: { advisor, links }, opt
 }> {
   const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice } = options
   const keepableBytes = Math.max(baselineBytes, baselineStoreBytes)
-  const sharedBaselines = options.sharedBaselines ?? options.siblingBaselines ?? 0
+  const sharedBaselines = options.sharedBaselines ?? 0
   const { outrunsDeltas, ...byRate } = linkEncoding({ advisor, clock, keepableBytes, links })
   const byClass = { profile: (link: LinkId | undefined) => links.mode(link ?? '') }
   const encoding = encodingChoice === 'profile' ? byClass : byRate

@@ -141,7 +141,7 @@ async function openParts(
   const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
   await survivors.find()
   await requireSameNode(options, survivors.names)
-  const formerFleet = options.group?.recoverFromCluster ?? options.group?.successorOf
+  const formerFleet = options.group?.recoverFromCluster
   const onChange = (status: FlagsStatus): void => changes.send({ kind: 'flags', status })
   const flags = own(await openNodeFlags({ path: options.flags, dataDirectory, fleet: name, formerFleet, onChange, logger }))
   const isV1 = (component: FlaggedComponent): boolean => !usesV3(flags.status.flags, component, id)

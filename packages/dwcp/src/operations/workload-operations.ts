@@ -77,7 +77,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
       return {
         id: node.id,
         pid: process.pid,
-        doors: node.doors(),
+        doors: node.publishedPorts(),
         address: node.address,
         workloads: node.workloads(),
         off: node.fleet.off().filter((one) => one.node === node.id),

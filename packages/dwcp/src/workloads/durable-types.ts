@@ -6,7 +6,7 @@ export interface DurableOptions {
   readonly replicas?: number
   /** How long its node may be silent before it fails over to a replica. @defaultValue 3000 */
   readonly failoverAfterMs?: number
-  /** @deprecated since 3.2 — use {@link DurableOptions.failoverAfterMs}. */
+  /** The name that `failoverAfterMs` has in operations, in backups and between nodes. Give only one of the two. */
   readonly takeOverMs?: number
   /** How long the program works between two checkpoints. A recovery repeats that work. @defaultValue 1000 */
   readonly replayMs?: number

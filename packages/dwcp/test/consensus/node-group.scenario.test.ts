@@ -107,7 +107,7 @@ test('a node that is declared dead and is not stops what it runs as soon as it h
   if (a === undefined || b === undefined) throw new RangeError('three')
   await b.run(await loadWorkload('hash-chain'), { id: 'w' })
   const workload = b.workload('w')
-  expect(await a.ownership.endEverythingOfDeadNode('b')).toBe(1)
+  expect(await a.ownership.declareNodeDead('b')).toBe(1)
   expect(await until(b, 'ended')).toMatchObject({ reason: '"b" was declared dead by "a"' })
   expect(await workload?.finished).toEqual({ kind: 'closed' })
   expect(await a.run(await loadWorkload('hash-chain'), { id: 'w' })).toMatchObject({ state: 'running', epoch: 2 })

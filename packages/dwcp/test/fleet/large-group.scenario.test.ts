@@ -13,7 +13,7 @@ test.runIf(IS_WHOLE)(
     const leader = await nodes.start('leader', { group: { members: ['leader'] } })
     const learners: DwcpNode[] = []
     for (let at = 0; at < 18; at++) learners.push(await nodes.start(`n${at}`, { group: { members: [] }, join: [leader.address] }))
-    await leader.group.reconfigure({ learn: learners.map(({ id }) => id) })
+    await leader.group.reconfigure({ addLearners: learners.map(({ id }) => id) })
     const [stopping, ...others] = learners as [DwcpNode, ...DwcpNode[]]
     const healthy = { problems: [], group: { hasMajority: true, answering: expect.objectContaining({ length: 19 }) } }
 

@@ -54,7 +54,7 @@ async function answer(question: Question): Promise<unknown> {
       { sign: pbft && operatorSigner(pbft.privateKey), signal: AbortSignal.timeout(5000) },
     )
   if (question.kind === 'succeed')
-    return group.succeed(question.members, { reason: 'the test wants it', signal: AbortSignal.timeout(3000) })
+    return group.startNextEpoch(question.members, { reason: 'the test wants it', signal: AbortSignal.timeout(3000) })
   if (question.kind === 'everything') {
     const { entries, revision } = await kv.range({ prefix: '' })
     return { revision, entries: entries.map(({ key, value, version }) => [key, decoder.decode(value), version]) }

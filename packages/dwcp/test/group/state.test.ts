@@ -64,7 +64,7 @@ test(`a store of ${STORE_MIB} MiB gets to a new member over connections that are
   const values = Array.from({ length: (STORE_MIB * 2 ** 20) / VALUE_BYTES }, () => randomBytes(VALUE_BYTES))
   for (const [at, value] of values.entries()) await kv.put(`${at}`, value)
   const opened = comeIn('b')
-  await group.reconfigure({ learn: ['b'] })
+  await group.reconfigure({ addLearners: ['b'] })
   const other = await opened
   for (const [at, value] of values.entries()) {
     const entry = await other.kv.get(`${at}`, { stale: true })

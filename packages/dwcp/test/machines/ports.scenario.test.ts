@@ -24,11 +24,11 @@ test.skipIf(host.problem !== undefined)(
     })
 
     await a.run()
-    await expect.poll(() => b.node.doors()[0]?.ports, SOON).toMatchObject([{ port, problem: `127.0.0.1:${port} is in use` }])
+    await expect.poll(() => b.node.publishedPorts()[0]?.ports, SOON).toMatchObject([{ port, problem: `127.0.0.1:${port} is in use` }])
     const problems = async () => ((await a.node.operations.call('fleet')) as Health).problems
     expect(await problems()).toEqual([])
     other.close()
-    await expect.poll(() => b.node.doors()[0]?.ports, SOON).toEqual([{ host: '127.0.0.1', port, guestPort: 80 }])
+    await expect.poll(() => b.node.publishedPorts()[0]?.ports, SOON).toEqual([{ host: '127.0.0.1', port, guestPort: 80 }])
 
     // A second machine of the same definition is told to get one of its own.
     const end = () => a.node.operations.call('end', { workload: 'copy' }).catch(() => undefined)

@@ -60,8 +60,6 @@ export interface CodecOptions {
    * at 0 where workloads of people who do not trust each other share a node. @defaultValue 0
    */
   readonly sharedBaselines?: number
-  /** @deprecated Use {@link CodecOptions.sharedBaselines}. */
-  readonly siblingBaselines?: number
   /**
    * A store in which baselines survive eviction from memory and the end of this process. Each is written in the background, and is read
    * when it is needed and no longer in memory. One that is larger than `baselineBytes` stays in memory only until it is written.
@@ -125,7 +123,6 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     baselineBytes: checkLimit,
     baselinesPerWorkload: checkLimit,
     sharedBaselines: checkLimit,
-    siblingBaselines: checkLimit,
     store: withMethods('put', 'base'),
     logger: withMethods('warn'),
   })
@@ -133,7 +130,7 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     profile = () => 'hybrid' as const,
     baselineBytes = DEFAULT_BASELINE_BYTES,
     baselinesPerWorkload = 2,
-    sharedBaselines = options.siblingBaselines ?? 0,
+    sharedBaselines = 0,
     limits = DEFAULT_DECODE_LIMITS,
     explorationRatio = 0.01,
     clock = systemClock,

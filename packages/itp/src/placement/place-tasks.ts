@@ -33,14 +33,6 @@ export interface Unschedulable {
   readonly unplaceable: Readonly<Partial<Record<Constraint, number>>>
 }
 
-/**
- * The old name of {@link Unschedulable}.
- *
- * @deprecated Use {@link Unschedulable}.
- * @public
- */
-export type Unplaceable = Unschedulable
-
 const RUNNERS_UP = 2
 const fleets = new WeakMap<Placement, FleetState>()
 

@@ -46,8 +46,6 @@ export interface KeepersOptions {
   readonly isHostGoingDown?: () => boolean
   /** Resolves when a sync on each disk of this node has ended, and so not while one hangs. @defaultValue none hangs */
   readonly probeDisks?: () => Promise<unknown>
-  /** @deprecated since 3.3 — it has no effect. Groups of all sizes are patient with sleepers, and `inQueue` paces the copies. */
-  readonly pacesHealing?: () => boolean
   /**
    * Makes a new copy when the node has time for it. It rejects only with `signal.reason`. `isUrgent` says that answers wait for the copy.
    * @defaultValue at once

@@ -38,7 +38,7 @@ export class EpochChanges {
     const before = this.#epochs.current()
     const { group } = before
     const isOnRaft = before.number > 0 && !before.pbft
-    const { add = [], learn = [], addLearners = learn, remove = [] } = changes
+    const { add = [], addLearners = [], remove = [] } = changes
     if (isOnRaft && protocol === 'raft' && add.length + addLearners.length + remove.length === 0) return
     if (isOnRaft && protocol === 'pbft') await sealForPbft(group, this.#membersAfter(changes), this.#environment, options.signal)
     else if (!(await group.protocol.admin.reconfigure(changes, options))) return

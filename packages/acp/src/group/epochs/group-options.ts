@@ -44,8 +44,6 @@ export interface GroupOptions extends Partial<RaftOptions> {
    * log. It has no effect once the new cluster has begun.
    */
   readonly recoverFromCluster?: string
-  /** @deprecated Use {@link GroupOptions.recoverFromCluster}. */
-  readonly successorOf?: string
   /** The group's name, which is unique on its transport. @defaultValue 'main' */
   readonly name?: string
   /** The most entries between two snapshots of the state machines. Large entries cause earlier snapshots. @defaultValue 100,000 */
@@ -79,7 +77,7 @@ const CLUSTER_BYTES = 16
 /** @throws RangeError */
 export function settingsOf(options: GroupOptions): GroupSettings {
   const { cluster = 'dwcp', name = 'main', protocol = 'raft', operators = [], snapshotEntries = SNAPSHOT_ENTRIES } = options
-  const { successorOf, recoverFromCluster = successorOf, clock = systemClock, logger = silentLogger } = options
+  const { recoverFromCluster, clock = systemClock, logger = silentLogger } = options
   if (!PROTOCOLS.includes(protocol)) throw new RangeError(`protocol is "${protocol}": give ${PROTOCOLS.join(', ')}`)
   return {
     ...options,
@@ -115,8 +113,7 @@ export function checkGroupOptions(options: GroupOptions): void {
   if (logger !== undefined) checkObject('logger', logger, 'warn')
   checkNumber('commandsPerSignature', commandsPerSignature, { min: 1, max: Infinity })
   checkNumber('leaseDriftRatio', leaseDriftRatio, { min: 0, max: 1 - Number.EPSILON })
-  for (const name of ['cluster', 'name', 'recoverFromCluster', 'successorOf'] as const)
-    if (options[name] !== undefined) checkString(name, options[name])
+  for (const name of ['cluster', 'name', 'recoverFromCluster'] as const) if (options[name] !== undefined) checkString(name, options[name])
   for (const name of ['electionTimeoutMs', 'heartbeatMs'] as const)
     if (options[name] !== undefined) checkPositive(name, options[name], { max: TIMER_MS_MAX })
   for (const name of ['appendBytes', 'appendsInFlight', 'entriesInFlight', 'snapshotEntries'] as const)

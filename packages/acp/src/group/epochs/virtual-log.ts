@@ -290,7 +290,7 @@ export class VirtualLog implements Group {
 
   async reconfigure(changes: MemberChanges, options: ReconfigureOptions = {}): Promise<void> {
     checkObject('changes', changes)
-    for (const name of ['add', 'addLearners', 'learn', 'remove'] as const) checkNames(name, changes[name] ?? [])
+    for (const name of ['add', 'addLearners', 'remove'] as const) checkNames(name, changes[name] ?? [])
     checkObject('options', options)
     checkSignal(options.signal)
     if (options.sign !== undefined) checkFunction('sign', options.sign)
@@ -304,10 +304,6 @@ export class VirtualLog implements Group {
     const before = this.#current
     await before.group.protocol.admin.seal(members, reason, { signal })
     if (members.includes(this.id)) await this.#waitForEpochAfter(before, signal)
-  }
-
-  succeed(members: readonly NodeId[], options: { readonly reason: string; readonly signal?: AbortSignal }): Promise<void> {
-    return this.startNextEpoch(members, options)
   }
 
   async transferLeadership(to: NodeId): Promise<void> {

@@ -18,10 +18,7 @@ export function checkPbftMembers(members: readonly NodeId[]): void {
 }
 
 /** The members of a next epoch, sorted. @throws `ERR_ACP_PROTOCOL` */
-export function changedMembers(
-  present: readonly NodeId[],
-  { add = [], learn = [], addLearners = learn, remove = [] }: MemberChanges,
-): readonly NodeId[] {
+export function changedMembers(present: readonly NodeId[], { add = [], addLearners = [], remove = [] }: MemberChanges): readonly NodeId[] {
   if (addLearners.length > 0) throw groupError('ERR_ACP_PROTOCOL', 'every member of a PBFT group votes: add them as voters')
   return [...new Set([...present, ...add])].filter((member) => !remove.includes(member)).sort()
 }

@@ -23,10 +23,7 @@ export class AdminOperations implements Administration {
     this.#host = host
   }
 
-  async reconfigure(
-    { add = [], learn = [], addLearners = learn, remove = [] }: MemberChanges,
-    { signal }: ReconfigureOptions,
-  ): Promise<boolean> {
+  async reconfigure({ add = [], addLearners = [], remove = [] }: MemberChanges, { signal }: ReconfigureOptions): Promise<boolean> {
     const of = (kind: ConfigurationChange['kind'], members: readonly NodeId[]): readonly ConfigurationChange[] =>
       members.map((member) => ({ kind, member }))
     await this.#catchUp(add, signal)

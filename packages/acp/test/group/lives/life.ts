@@ -177,7 +177,7 @@ class Life {
     const ending = new AbortController()
     using _late = this.#clock.after(1000, () => ending.abort(new Error('too late')))
     try {
-      await leader?.succeed(this.#members, { reason: 'the seed wants it', signal: ending.signal })
+      await leader?.startNextEpoch(this.#members, { reason: 'the seed wants it', signal: ending.signal })
     } catch (error) {
       if (!isDwcpError(error) && error !== ending.signal.reason) throw error
     }

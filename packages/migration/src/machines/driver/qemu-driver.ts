@@ -85,10 +85,8 @@ export function createQemuDriver(options: QemuDriverOptions): HostingDriver {
     run(site, spec, isFromCopy ? undefined : secretsOf).catch((error: unknown) =>
       Promise.reject(namingFullDisk(error, spec.id, site.directory)),
     )
-  const durability = machineDurability(site, start)
   return {
-    ...{ keeping: durability },
-    durability,
+    durability: machineDurability(site, start),
     kind: KIND,
     // A peer's stream reaches QEMU's loader.
     capabilities: { requests: false, durable: true, upgrade: false, stop: 'power-off', trustedOnly: true },

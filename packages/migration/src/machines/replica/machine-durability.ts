@@ -4,7 +4,6 @@ import { sleep, withoutUndefined } from '@dwcp/base'
 import type { Durability, DurabilitySite, HostedWorkload, ReplicaStore, StoredWorkload, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { createRequestClient } from '../../engine/request-client.js'
-import type { CopyStore, Keeping } from '../../replication/keeping.js'
 import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
 import { MachineFiles } from '../machine-files.js'
@@ -32,8 +31,8 @@ const POLL_MS = 10
 /** An owner of 3.3.0 sends null when a change is taken back. */
 const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()), next: v.nullish(v.string()) })
 
-/** How machines are durable. It also is the driver's `keeping`. */
-export function machineDurability(site: MoveSite, run: Run): Durability & Keeping {
+/** How machines are durable. */
+export function machineDurability(site: MoveSite, run: Run): Durability {
   return {
     open: (parts: OpenParts) => openCopies(site, run, parts),
     async settingsOf(id) {
@@ -46,7 +45,7 @@ export function machineDurability(site: MoveSite, run: Run): Durability & Keepin
   }
 }
 
-async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenParts): Promise<CopyStore & ReplicaStore> {
+async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenParts): Promise<ReplicaStore> {
   const copies = new Map<string, MachineCopy>()
   /** The machines that run on their copies. */
   const primaries = new Map<string, ReplicatedDisks>()
@@ -150,7 +149,6 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
       const mark = (): Promise<void> => copyOf(id).markDamaged(damage)
       return primaries.get(id)?.abandon(mark) ?? mark()
     },
-    setAside: async (id) => copies.get(id)?.setAside(),
     retire: async (id, isOwner) => copies.get(id)?.retire(isOwner),
     async [Symbol.asyncDispose]() {
       requests[Symbol.dispose]()

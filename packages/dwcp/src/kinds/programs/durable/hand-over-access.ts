@@ -3,7 +3,6 @@ import type { LogShipping } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import type { ArrivalOptions, Departure, HandOverAccess } from '../../../extensions/hand-over-types.js'
 import type { FleetView } from '../../../fleet/fleet-view.js'
-import type { MigrationTargets } from '../../../scheduling/migration-targets.js'
 import { nameTaken } from '../../../workloads/free-name.js'
 import { ForeignArrival, HOLD_PREFIX } from '../../../workloads/handed-over.js'
 import { requireNotStopped } from '../../../workloads/stopped.js'
@@ -19,20 +18,18 @@ interface HandOverParts extends Pick<EffectParts, 'options' | 'rules'> {
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
   readonly view: FleetView
-  readonly targets: MigrationTargets
   readonly starter: {
     run(what: Runnable, options: Omit<ArrivalOptions, 'checkpoint' | 'hold' | 'life'> & { id: WorkloadId }): Promise<{ isNew?: boolean }>
   }
 }
 
 export function handOverAccess(parts: HandOverParts): HandOverAccess {
-  const { ownership, table, targets } = parts
+  const { ownership, table } = parts
   return {
     holdKey: (workload) => HOLD_PREFIX + workload,
     effectsOf: (workload) => table.programs.usesOf(workload),
     whyEffectsFail: (workload, uses) =>
       v.is(EffectUsesSchema, uses) ? whyEffectsFail(parts, workload, uses) : 'the list of its effects is malformed',
-    carryWith: (migrate, overflow) => targets.add({ scheme: 'cluster', description: 'another cluster', migrate, overflow }),
     depart: (workload) => depart(parts, workload),
     receive: (workload, options) => receive(parts, workload, options),
     review: async (workload) => (await parts.durable.programs()).holds.review(workload),

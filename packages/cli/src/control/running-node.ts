@@ -10,7 +10,7 @@ import type {
   WorkloadStatus,
 } from '@dwcp/core'
 import { type Address, DwcpError, isDwcpError, type LinkForecast } from '@dwcp/interface'
-import { cliError, usageError } from '../errors.js'
+import { usageError } from '../errors.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 import { answerWith, type ControlCaller, hasFields } from './call.js'
 import type { FleetView } from './fleet-view.js'
@@ -109,20 +109,17 @@ export async function findOrderTaker(operation: string, workload: string, direct
     if (isDwcpError(error, 'ERR_CORE_DENIED') && directories.length === 1) return findOnlyNode(directories, 'which one to ask')
     const member = await reachFleet(directories).catch(() => undefined)
     if (member === undefined) throw error
-    const { down, off = [], self, unloaded = [], workloads } = member.view
+    const { down = [], off = [], unloaded = [], workloads } = member.view
     // What a node has just said itself is newer than what the fleet has heard of it.
-    const owner = [...workloads, ...(down ?? []), ...unloaded, ...(isForOff ? off : [])].find(
+    const owner = [...workloads, ...down, ...unloaded, ...(isForOff ? off : [])].find(
       ({ id, node, status }) => id === workload && status !== 'lost' && !asked.has(node),
     )?.node
-    // Versions that do not list what is down forward only migrations.
-    if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }
+    if (owner !== undefined) return { ...member, owner }
     // Only a member's control plane knows whether a workload without an owner has lost its state, and waits for this order.
-    if (owner === undefined && (operation === 'end' || operation === 'revive') && (await isLost(member, workload, operation))) return member
-    if (owner === undefined && (await isCounted(member, workload))) return member
+    if ((operation === 'end' || operation === 'revive') && (await isLost(member, workload, operation))) return member
+    if (await isCounted(member, workload)) return member
     member.caller.close()
-    if (owner === undefined) throw error
-    const message = `${workload} is on ${owner}, and ${self} runs an older version that cannot pass "${operation}" on: upgrade it, or type the command on the machine of ${owner}`
-    throw cliError('ERR_CLI_CONTROL', message)
+    throw error
   }
 }
 

@@ -9,7 +9,7 @@ const node = (id: string, more?: object) => ({
 const INTEL = { kvm: 'aes', vendor: 'GenuineIntel' }
 
 test('names the hosts between which an image moves, and leaves out those that can get none', () => {
-  const others = [{ id: 'programs' }, { ...node('rented'), domain: 'untrusted' as const }, { ...node('former'), version: '3.0.0' }]
+  const others = [{ id: 'programs' }, { ...node('rented'), domain: 'untrusted' as const }]
   expect(findReach([node('a', INTEL), node('b', INTEL), ...others])).toEqual({
     status: 'ok',
     detail: 'one that starts on a or b (KVM) gets x86-64-v2,+aes, and moves between a, b',
@@ -29,6 +29,6 @@ test.each([
   })
 })
 
-test('says which node keeps new images at the processor of 3.1.0', () => {
+test('says which node keeps new images at the base processor', () => {
   expect(findReach([node('a', INTEL), node('b')])?.detail).toMatch(/gets x86-64-v2, .*nothing is known of the processor of b$/)
 })

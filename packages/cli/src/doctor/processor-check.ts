@@ -3,7 +3,7 @@ import { imageReach, type MachineHost, readOffer } from '@dwcp/core/machines'
 import { reachFleet } from '../control/reach-fleet.js'
 import { type Finding, missing, ok, warning } from './check.js'
 
-type Member = Pick<FleetMember, 'domain' | 'id' | 'kinds' | 'traits' | 'version'>
+type Member = Pick<FleetMember, 'domain' | 'id' | 'kinds' | 'traits'>
 
 /** Asks the fleet of the nodes in `directories`, or of this user. Without one that runs machines, it speaks of this host alone. */
 export async function checkProcessor(host: MachineHost, directories: readonly string[]): Promise<Finding> {
@@ -19,10 +19,7 @@ export async function checkProcessor(host: MachineHost, directories: readonly st
 
 /** Says which processor a new image gets on each node, and where it can move from there. Undefined if no node says what it has. */
 export function findReach(nodes: readonly Member[]): Finding | undefined {
-  // 3.0 runs no images.
-  const hosts = nodes.filter(
-    ({ domain, kinds, version }) => kinds?.includes('qemu') && domain !== 'untrusted' && !version?.startsWith('3.0.'),
-  )
+  const hosts = nodes.filter(({ domain, kinds }) => kinds?.includes('qemu') && domain !== 'untrusted')
   const told = hosts.flatMap(({ id, traits }) => (traits?.['qemu'] ? [{ id, offer: traits['qemu'] }] : []))
   const silent = hosts.filter(({ traits }) => !traits?.['qemu']).map(({ id }) => id)
   const offers = hosts.map(({ traits }) => traits?.['qemu'] ?? {})
@@ -42,7 +39,7 @@ export function findReach(nodes: readonly Member[]): Finding | undefined {
   if (silent.length > 0)
     return warning(
       `${detail}; nothing is known of the processor of ${silent.join(', ')}`,
-      'a new image gets the processor of 3.1.0 and no volumes, so that it can move there: upgrade those nodes, or start it with --cpu or --volume',
+      'a new image gets the base processor, so that it can move there: wait until those nodes have answered, or start it with --cpu',
     )
   return isLimited ? warning(detail, 'a machine that is off, or that fails over, can boot on any host with QEMU') : ok(detail)
 }

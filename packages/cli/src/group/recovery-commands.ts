@@ -2,7 +2,7 @@ import type { FleetMember } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { type ConfirmFlags, confirm, confirmLoss } from '../confirm.js'
-import { answerWith, isUnknownOperation } from '../control/call.js'
+import { answerWith } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
@@ -43,15 +43,11 @@ export function addRecoveryCommands(cluster: Command): void {
     .action(replace)
 }
 
-/** Says what a step with `--force` is about to lose, which a node of an older version cannot tell. At a terminal it then asks. */
+/** Says what a step with `--force` is about to lose. At a terminal it then asks. */
 export async function confirmForce(verb: string, names: readonly string[], flags: MemberFlags & ConfirmFlags): Promise<void> {
   await withGroup(flags, async (question) => {
-    try {
-      const survey = await surveyOf(question, 'group.survey', { without: names })
-      for (const line of lossLines(survey)) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
-    } catch (error) {
-      if (!isUnknownOperation(error)) throw error
-    }
+    const survey = await surveyOf(question, 'group.survey', { without: names })
+    for (const line of lossLines(survey)) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
   })
   await askToGiveUp(verb, names, flags)
 }
@@ -59,7 +55,7 @@ export async function confirmForce(verb: string, names: readonly string[], flags
 /** Names the snapshots that a step without `--force` gives up. @returns whether there are any */
 export async function tellOfSnapshots(names: readonly string[], flags: MemberFlags & ConfirmFlags): Promise<boolean> {
   if (flags.dryRun) return false
-  // An older node cannot tell, and any other failure shows in the step itself.
+  // Best effort: a failure shows in the step itself.
   const survey = await withGroup(flags, (question) =>
     surveyOf(question, 'group.survey', { without: names }).catch((error: unknown) => {
       if (isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error

@@ -7,7 +7,7 @@ interface Listing {
 
 /** Names the machines of which a drained node keeps snapshots, since those are lost with its disk. */
 export async function warnOfSnapshots({ caller }: ReachedNode): Promise<void> {
-  // Best effort: an older node has no snapshots, and the drain is done anyway.
+  // Best effort: the drain is done anyway.
   const answer = await caller.call('snapshot.list', { isLocal: true }).catch(() => undefined)
   const all = answer === undefined ? [] : answerWith<Listing>(answer, 'snapshots').snapshots
   for (const { name, problem, workload } of all)

@@ -19,7 +19,7 @@ import {
 } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
 import { findOnlyNode, statusOf } from '../control/running-node.js'
-import { usageError, versionMismatch } from '../errors.js'
+import { usageError } from '../errors.js'
 import { parsePairs, parseResources } from '../flag-values.js'
 import { tellOfMissingMajority } from '../group/members.js'
 import { addImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
@@ -103,8 +103,6 @@ export function addStartCommands(program: Command): void {
         source !== undefined || useDisks !== undefined ? findOnlyNode(dir, 'on which one to start it') : reachForStart(name, dir)
       using taker = await (on === undefined ? findNode() : reachFleet(dir))
       const { caller, directory } = taker
-      // A node of a former version would ignore the demand, and reports no problems.
-      if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
       if (useDisks) {
         await tellLosses(caller, `${useDisks}-disks`, name, on)
         const question = `Start ${name} ${useDisks === 'blank' ? 'with empty disks' : 'from these disks, and lose any later writes'}?`

@@ -21,7 +21,7 @@ export interface SpecStatus {
   readonly kind: string
   readonly name: string
   readonly spec: Spec<string>
-  /** How its workloads do: the most urgent of their statuses. Absent for other kinds, and from a member of an older version. */
+  /** How its workloads do: the most urgent of their statuses. Absent for other kinds. */
   readonly status?: WorkloadStatusName | undefined
   /** How many of them have that status. Those that sleep count as running. */
   readonly inStatus?: number | undefined

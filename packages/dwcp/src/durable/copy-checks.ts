@@ -225,7 +225,7 @@ export class CopyChecks {
     signal: AbortSignal,
     { bytesPerSecond, round = {} }: { readonly bytesPerSecond?: number; readonly round?: object } = {},
   ): Promise<readonly CopyFinding[]> {
-    const { clock, logger, peers, self } = this.#parts
+    const { clock, logger, self } = this.#parts
     const isOrdered = depth === 'bytes' && bytesPerSecond === undefined
     const findings: CopyFinding[] = []
     for (const id of this.#known.keys()) if (depth === 'bytes' && this.#life.stores.get(id) === undefined) this.#known.delete(id)

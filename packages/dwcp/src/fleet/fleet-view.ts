@@ -69,7 +69,7 @@ export class FleetView implements Disposable {
   }
 
   nodes(): readonly FleetMember[] {
-    const { domains, membership, network, ownMetadata, ownRecords, reputation } = this.#parts
+    const { domains, membership, network, ownMetadata, ownRecords } = this.#parts
     const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
     const { address } = network.advertised
     nodes.set(this.#self, {

@@ -5,7 +5,6 @@ import { type MembershipContext, readText } from './membership-transport.js'
 
 export const STATE_CHANNEL = 'trust-state'
 export const STATEMENTS_CHANNEL = 'trust-statements'
-/** Nodes of former versions ignore this channel, and get the statements when they have answered the digest that follows. */
 const NEWS_CHANNEL = 'trust-news'
 const NEWS_BYTES_MAX = 8192
 /** How many messages with news of one peer may wait. The comparison of the digests makes up for further ones. */

@@ -22,7 +22,6 @@ export interface RecoveryNote {
   readonly voters?: readonly NodeId[]
 }
 
-/** Nodes of former versions ignore this channel and this file. */
 const CHANNEL = 'recovery'
 const FILE = 'recovery.json'
 const MAX_BYTES = 1 << 20

@@ -27,8 +27,8 @@ function siteWith(version: string): MachineSite {
 }
 
 test.each([
-  ['3.1.0', {}, 'kvm', true],
-  ['3.3.0', { tcg: '', kvm: '' }, 'kvm', true],
+  ['no traits yet', {}, 'kvm', true],
+  ['no known QEMU', { tcg: '', kvm: '' }, 'kvm', true],
   ['emulation by QEMU 8.2', { qemu: '8.2.2' }, 'kvm', true],
   ['KVM and QEMU 8.2', { qemu: '8.2.2', kvm: '' }, 'tcg', true],
   ['KVM and QEMU 8.2', { qemu: '8.2.2', kvm: '' }, 'kvm', false],

@@ -19,7 +19,7 @@ import { emptyVolume } from './guest-volumes.js'
 import { writeImageDisk } from './image-disk.js'
 import { changeSettings, type ImageSecrets, type ImageSettings, type ImageVersion, withChange } from './image-settings.js'
 import { buildKernel } from './kernel.js'
-import { chooseProcessor, isForOlderHost, requireProcessor } from './processor-choice.js'
+import { chooseProcessor, requireProcessor } from './processor-choice.js'
 import type { Image } from './read-image.js'
 import { receiveImage, scratchOf } from './receive-image.js'
 import {
@@ -102,7 +102,7 @@ export class ImageStart implements AsyncDisposable {
     const image = await receiveImage(archive, this.#scratch)
     const exposed = Object.keys(image.config.ExposedPorts).flatMap((port) => /^(\d+)(?:\/tcp)?$/i.exec(port)?.[1] ?? [])
     const cpu = await chooseProcessor(this.#site, this.#spec)
-    const had = former === undefined && !isForOlderHost(this.#spec) ? [] : former?.volumes
+    const had = former === undefined ? [] : former.volumes
     const newest = versions?.state === 'failed' ? versions.good : former
     const isNewest = newest?.id === image.id
     const plan = had && planVolumes(had, (isNewest ? newest : versions?.good)?.mounts, named, Object.keys(image.config.Volumes))
@@ -222,7 +222,7 @@ export class ImageStart implements AsyncDisposable {
       id: image.id,
       hostname: hostnameOf(this.#spec.id),
       config: image.config,
-      root: this.#volumes && 0,
+      root: 0,
       volumes: this.#volumes,
       command: this.#given?.command,
       restart: 'no',

@@ -3,7 +3,7 @@ import { readLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import { processorIn } from '../image-definition.js'
 import type { MachineSite } from '../machine-site.js'
-import { isBaseProcessor, modelOf } from '../processor-models.js'
+import { modelOf } from '../processor-models.js'
 import { hostsIn, imageReach } from '../processor-offers.js'
 import type { Qmp } from '../qmp.js'
 import { readProcessor } from '../read-processor.js'
@@ -14,14 +14,6 @@ export async function chooseProcessor(site: MachineSite, { cpu, hosts, id }: Wor
   const files = site.filesOf(id)
   if (files.hasDisks) return processorIn((await readLineage(files))?.machine ?? '')
   return imageReach(await site.offer(), hostsIn(hosts)).cpu
-}
-
-/** Whether a new machine is made as 3.1.0 makes one: a node of that version may get it, and its spec asks for nothing that came later. */
-export function isForOlderHost({ allow, cpu, hosts, label, replacesImage, restart = 'no', volumes }: WorkloadSpec): boolean {
-  const hasList = [allow, volumes].some((list) => Array.isArray(list) && list.length > 0)
-  const hasCpu = typeof cpu === 'string' && !isBaseProcessor(cpu)
-  if (hasList || hasCpu || restart !== 'no' || label !== undefined || replacesImage === true) return false
-  return hostsIn(hosts).some((traits) => Object.keys(traits).length === 0)
 }
 
 /** QEMU leaves out what its host lacks, and only warns of that. @throws `ERR_MACHINE_HOST` if the spec has asked for such a processor */

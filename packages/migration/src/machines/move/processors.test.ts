@@ -17,7 +17,7 @@ test.each([
   ['beside one without AVX2', { kvm: HASWELL }, [{ kvm: 'aes avx pclmulqdq xsave' }], 'x86-64-v2,+aes,+pclmulqdq'],
   ['beside a host that emulates', { kvm: ALL, tcg: '' }, [{ tcg: without(/avx512|gfni|pcid|sha|^v/) }], 'x86-64-v3,+adx,+rdrand'],
   ['under emulation, which it keeps on a host with KVM', { tcg: HASWELL }, [{ kvm: ALL, tcg: 'aes' }], 'x86-64-v2,+aes'],
-  ['beside a node of 3.1.0', { kvm: ALL }, [{}], 'x86-64-v2'],
+  ['beside a node that has told nothing', { kvm: ALL }, [{}], 'x86-64-v2'],
   ['beside a node without QEMU', { kvm: HASWELL }, [{ problem: 'missing' }], 'x86-64-v3,+pcid,+rdrand'],
 ])('a new image gets what all hosts share: %s', (_, own, others, cpu) => expect(imageReach(own, others).cpu).toBe(cpu))
 

@@ -1,6 +1,5 @@
 import { checkFunction, checkObject, checkString, LinkedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import { whyNotForTenant } from './fleet/node-filter.js'
 
 /** What a node and its gateways need to know of a tenant, who owns the workloads and keys whose names begin with `<name>/`. */
 export interface TenantRules {
@@ -218,7 +217,7 @@ export class Rulebook implements NodeRules {
 
   /** Why a machine may not be on a bridge, whichever node offers that. */
   whyNoBridge(workload: WorkloadId, bridge: string): string | undefined {
-    return whyNotForTenant({ bridge, tenant: this.tenantOf(workload) })
+    return whyNotForTenant(bridge, this.tenantOf(workload))
   }
 
   tenantOf(workload: WorkloadId): TenantRules | undefined {
@@ -255,4 +254,13 @@ export async function callAsTenant<T>(tenant: string | undefined, workload: Work
   // The refusal of a spec's name lists only the tenant's own workloads.
   const isMissing = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') && error.details['isSpec'] !== true
   return call().catch((error: unknown) => Promise.reject(isMissing(error) ? missing() : error))
+}
+
+/** Says why a machine may not be on its bridge, whichever node offers that. */
+export function whyNotForTenant(
+  bridge: string | undefined,
+  tenant: { readonly name: string; readonly bridges?: readonly string[] | undefined } | undefined,
+): string | undefined {
+  if (bridge === undefined || tenant === undefined || tenant.bridges?.includes(bridge)) return undefined
+  return `the spec of the tenant ${tenant.name} has no ${bridge} in "bridges"`
 }

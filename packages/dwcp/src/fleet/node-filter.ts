@@ -1,6 +1,7 @@
 import { HANG_MS } from '@dwcp/base'
 import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
 import { kindOrDefault } from '../kinds/kind-names.js'
+import { whyNotForTenant } from '../rulebook.js'
 import type { DiskFault } from '../workloads/health-types.js'
 
 /** What decides whether a node may get a workload, besides its room. */
@@ -41,7 +42,12 @@ export function whyIneligible(node: FilteredNode, needs: NodeRequirements): stri
   if (state !== 'alive') return `it is ${state}`
   if (disk !== undefined) return diskInWords(disk)
   if (needs.avoidsSpot && SPOT_LABEL in labels) return 'it is a spot machine'
-  return whyUnable(kinds, needs) ?? whyNotForTenant(needs) ?? whyForbidden(node, needs) ?? (isDraining ? 'it is draining' : undefined)
+  return (
+    whyUnable(kinds, needs) ??
+    whyNotForTenant(needs.bridge, needs.tenant) ??
+    whyForbidden(node, needs) ??
+    (isDraining ? 'it is draining' : undefined)
+  )
 }
 
 export const diskInWords = (fault: DiskFault): string => `its disk ${fault === 'full' ? 'is full' : 'has failed'}`
@@ -58,12 +64,6 @@ export function whyForbidden(node: FilteredNode, { bridge, domain, nodeLabels }:
 /** Says why a node cannot have a machine on that bridge, if it is known not to offer it. */
 export function whyNoBridge(node: Pick<FilteredNode, 'bridges'> | undefined, bridge: string | undefined): string | undefined {
   return bridge === undefined || (node?.bridges?.includes(bridge) ?? true) ? undefined : `it was started without --allow-bridge ${bridge}`
-}
-
-/** Says why a machine may not be on its bridge, whichever node offers that. */
-export function whyNotForTenant({ bridge, tenant }: NodeRequirements): string | undefined {
-  if (bridge === undefined || tenant === undefined || tenant.bridges?.includes(bridge)) return undefined
-  return `the spec of the tenant ${tenant.name} has no ${bridge} in "bridges"`
 }
 
 /** Says why a node that announces these kinds cannot run a workload. Undefined if it can. */

@@ -1,5 +1,4 @@
 import { DwcpError, type NodeId } from '@dwcp/interface'
-import type { ReportedProblem } from '../workloads/health-types.js'
 import { setBounded } from './bounded-map.js'
 
 /** The greetings, the trust stores and gossip. They stay open, since they tell when a refused peer has been upgraded. */
@@ -32,7 +31,7 @@ export class OlderPeers {
     if (refusal !== undefined) throw refusal
   }
 
-  problems(isConnected: (peer: NodeId) => boolean): readonly ReportedProblem[] {
+  problems(isConnected: (peer: NodeId) => boolean): readonly { readonly kind: 'version'; readonly message: string }[] {
     return [...this.#reasons].flatMap(([peer, message]) => (isConnected(peer) ? [{ kind: 'version', message }] : []))
   }
 }

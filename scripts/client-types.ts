@@ -12,8 +12,8 @@ const KEEP = '// biome-ignore format: it is generated\n'
 /** The modules that export the types which schemas name, and the unions of error codes. */
 const SOURCES = [
   'dwcp/src/index',
-  'dwcp/src/machines',
-  'dwcp/src/consensus',
+  'dwcp/src/entries/machines',
+  'dwcp/src/entries/consensus',
   'program/src/messages/failure',
   'control/src/specs/check-specs',
 ].concat(['cloud', 'control', 'federation', 'gateway'].map((folder) => `${folder}/src/errors`))

@@ -14,7 +14,7 @@ test('@dwcp/core exports each type that its signatures use', { timeout: 120_000 
   const { exports }: { exports: Record<string, unknown> } = JSON.parse(readFileSync(join(core, 'package.json'), 'utf8'))
   const entries = Object.keys(exports)
     .filter((name) => !name.endsWith('.json'))
-    .map((name) => join(core, 'src', `${name === '.' ? 'index' : name}.ts`))
+    .map((name) => join(core, 'src', `${name === '.' ? 'index' : join('entries', name)}.ts`))
   const { config } = ts.readConfigFile(join(core, '..', '..', 'tsconfig.base.json'), (file) => ts.sys.readFile(file))
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, core)
   const program = ts.createProgram(entries, { ...options, noLib: true, types: [] })

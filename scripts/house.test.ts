@@ -46,7 +46,7 @@ test.each(withFolders)('folders of $name import only those above them', ({ direc
   expect(faults).toEqual([])
 })
 
-test.each(['migration/src', 'dwcp/src/kinds'])('programs and machines in %s do not import each other', (folder) => {
+test.each(['migration/src', 'dwcp/src'])('programs and machines in %s do not import each other', (folder) => {
   const importsOf = (kind: string): readonly string[] => {
     const directory = join(root, 'packages', folder, kind)
     const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))

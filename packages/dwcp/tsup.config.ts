@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { library } from '../../tsup.shared.ts'
 
 const licenceOf = (name: string): string => readFileSync(new URL(`../program/node_modules/${name}/LICENSE`, import.meta.url), 'utf8')
@@ -10,22 +11,8 @@ const noticeOfDevalue = {
     code.includes('DevalueError') ? { code: `${code}\n/*! devalue\n${licenceOf('devalue')}*/\n` } : undefined,
 }
 
-const entries = [
-  'src/index.ts',
-  'src/consensus.ts',
-  'src/delta.ts',
-  'src/encoding.ts',
-  'src/forecast.ts',
-  'src/machines.ts',
-  'src/manage.ts',
-  'src/placement.ts',
-  'src/program.ts',
-  'src/samples.ts',
-  'src/security.ts',
-  'src/testing.ts',
-  'src/transfer.ts',
-  'src/v1.ts',
-]
+const others = readdirSync(new URL('src/entries', import.meta.url)).map((file) => [basename(file, '.ts'), `src/entries/${file}`])
+const entries = { index: 'src/index.ts', ...Object.fromEntries(others) }
 
 export default library(entries, {
   noExternal: ['@dwcp/program/wire'],

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { vi } from 'vitest'
 import type { FleetClient } from '../../packages/client/src/index.ts'
-import { manage } from '../../packages/dwcp/src/manage.ts'
+import { manage } from '../../packages/dwcp/src/entries/manage.ts'
 import { reservePort } from '../../packages/sim/src/index.ts'
 import { root } from '../workspace.mjs'
 

@@ -25,11 +25,11 @@ import {
 import { sessionLinks } from './client/node-link.js'
 import type { WorkloadAnswer } from './client/open-request.js'
 import { type ClusterLinks, checkName, Requester, type WorkloadRequestOptions } from './client/requester.js'
-import { createProgramClient } from './kinds/programs/calls/program-client.js'
-import type { ProgramClient } from './kinds/programs/calls/program-types.js'
-import { ShardRouter } from './kinds/programs/calls/shard-router.js'
 import { CLIENT_NAME_PREFIX } from './links/link-monitor.js'
 import { formatAddress, parseAddress } from './links/peer-directory.js'
+import { createProgramClient } from './programs/calls/program-client.js'
+import type { ProgramClient } from './programs/calls/program-types.js'
+import { ShardRouter } from './programs/calls/shard-router.js'
 
 /** The options of a client: the nodes to ask, its name and its security. */
 export interface ClientOptions {

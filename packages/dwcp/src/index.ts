@@ -332,6 +332,9 @@ export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type TrustOptions,
 } from '@dwcp/security'
+export { type RenewOptions, renewCertificate } from './certificates/direct-renewal.js'
+export { type Joined, type JoinOptions, joinCluster } from './certificates/join-cluster.js'
+export type { MembershipTransport } from './certificates/membership-transport.js'
 export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
 export {
@@ -343,97 +346,6 @@ export {
   type WorkloadClient,
 } from './connect-client.js'
 export type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from './durable/copy-types.js'
-export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
-export type { BackupAccess, CheckpointReport, CopyOptions, MachineBackups } from './extensions/backup-types.js'
-export type { ArrivalOptions, Departure, HandOverAccess } from './extensions/hand-over-types.js'
-export type { ImageAccess } from './extensions/image-types.js'
-export type { NodeExtensions } from './extensions/node-extensions.js'
-export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
-export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
-export type { FlagsStatus } from './flags/flags-file.js'
-export type { OffWorkload, OffWorkloadStatus } from './fleet/disk-records.js'
-export type { Feature } from './fleet/features.js'
-export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'
-export type {
-  FleetChange,
-  FleetLinkStatus,
-  FleetMember,
-  FleetMigrateOptions,
-  FleetMigrationReport,
-  FleetOrderOptions,
-  FleetWorkload,
-  NodeFleet,
-  NodeMigrationReport,
-  NodeResources,
-  PlacementChoice,
-  PrepareOptions,
-  RelayedLink,
-  StopOptions,
-  UnreachablePair,
-  WorkloadInfo,
-} from './fleet/fleet-types.js'
-export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
-export type { Job, JobKind, JobState } from './jobs/job-types.js'
-export type { ImageHealth, ImageUpgradeOptions } from './kinds/image-upgrade.js'
-export type { KindOptions } from './kinds/kinds.js'
-export { allowedHosts } from './kinds/programs/calls/allowed-hosts.js'
-export type {
-  EffectContext,
-  EffectOptions,
-  FeedEntry,
-  FeedOptions,
-  ProgramCallOptions,
-  ProgramCalls,
-  ProgramClient,
-  ProgramRequest,
-  ProgramResponse,
-  ProgramTarget,
-  Remote,
-  RemoteFeed,
-  RemoteOptions,
-} from './kinds/programs/calls/program-types.js'
-export type { UpgradedWorkload, UpgradeOptions } from './kinds/programs/calls/upgrade-reports.js'
-export type { EnvEntry, EnvReport, NodeEnv } from './kinds/programs/settings/env-types.js'
-export { SECRETS_PREFIX } from './kinds/programs/settings/secret-shelf.js'
-export { hasUpgradedMethod } from './kinds/programs/upgraded-method.js'
-export type { ImageSpec, MachineOptions, MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
-export type { LinkStatus } from './links/link-monitor.js'
-export { formatAddress, parseAddress } from './links/peer-directory.js'
-export type { LogLine, LogOptions } from './logs/log-types.js'
-export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
-export { type Joined, type JoinOptions, joinCluster } from './membership/join-cluster.js'
-export type { MembershipTransport } from './membership/membership-transport.js'
-export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
-export type { NodeGroupOptions } from './node/node-group.js'
-export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload } from './node/node-options.js'
-export {
-  type AddedOperation,
-  type DryRun,
-  defineOperation,
-  type NodeOperations,
-  type OperationCall,
-  type OperationCaller,
-  type OperationChange,
-  type OperationDescription,
-  type OperationSchema,
-  type OperationTrace,
-  type ReadonlyResult,
-  ROLES,
-  type Role,
-} from './node/operation-types.js'
-export { startNode } from './node/start-node.js'
-export {
-  backupInWords,
-  callAsTenant,
-  type DeclaredEnv,
-  type DeclaredMachine,
-  type DeclaredWorkload,
-  type LastBackup,
-  type NodeRules,
-  type TenantRules,
-} from './rulebook.js'
-export type { MigrationTarget } from './scheduling/migration-targets.js'
-export type { RunOptions, StartedWorkload } from './scheduling/run-options.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,
@@ -473,7 +385,95 @@ export {
   v1DiskBaselineId,
   /** @deprecated Import it from `@dwcp/core/v1`. */
   v1MemoryBaselineId,
-} from './v1.js'
+} from './entries/v1.js'
+export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
+export type { BackupAccess, CheckpointReport, CopyOptions, MachineBackups } from './extensions/backup-types.js'
+export type { ArrivalOptions, Departure, HandOverAccess } from './extensions/hand-over-types.js'
+export type { ImageAccess } from './extensions/image-types.js'
+export type { NodeExtensions } from './extensions/node-extensions.js'
+export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
+export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
+export type { FlagsStatus } from './flags/flags-file.js'
+export type { OffWorkload, OffWorkloadStatus } from './fleet/disk-records.js'
+export type { Feature } from './fleet/features.js'
+export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'
+export type {
+  FleetChange,
+  FleetLinkStatus,
+  FleetMember,
+  FleetMigrateOptions,
+  FleetMigrationReport,
+  FleetOrderOptions,
+  FleetWorkload,
+  NodeFleet,
+  NodeMigrationReport,
+  NodeResources,
+  PlacementChoice,
+  PrepareOptions,
+  RelayedLink,
+  StopOptions,
+  UnreachablePair,
+  WorkloadInfo,
+} from './fleet/fleet-types.js'
+export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
+export type { Job, JobKind, JobState } from './jobs/job-types.js'
+export type { ImageHealth, ImageUpgradeOptions } from './kinds/image-upgrade.js'
+export type { KindOptions } from './kinds/kinds.js'
+export type { ImageSpec, MachineOptions, MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
+export type { LinkStatus } from './links/link-monitor.js'
+export { formatAddress, parseAddress } from './links/peer-directory.js'
+export type { LogLine, LogOptions } from './logs/log-types.js'
+export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
+export type { NodeGroupOptions } from './node/node-group.js'
+export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload } from './node/node-options.js'
+export {
+  type AddedOperation,
+  type DryRun,
+  defineOperation,
+  type NodeOperations,
+  type OperationCall,
+  type OperationCaller,
+  type OperationChange,
+  type OperationDescription,
+  type OperationSchema,
+  type OperationTrace,
+  type ReadonlyResult,
+  ROLES,
+  type Role,
+} from './node/operation-types.js'
+export { startNode } from './node/start-node.js'
+export { allowedHosts } from './programs/calls/allowed-hosts.js'
+export type {
+  EffectContext,
+  EffectOptions,
+  FeedEntry,
+  FeedOptions,
+  ProgramCallOptions,
+  ProgramCalls,
+  ProgramClient,
+  ProgramRequest,
+  ProgramResponse,
+  ProgramTarget,
+  Remote,
+  RemoteFeed,
+  RemoteOptions,
+} from './programs/calls/program-types.js'
+export type { UpgradedWorkload, UpgradeOptions } from './programs/calls/upgrade-reports.js'
+export type { EnvEntry, EnvReport, NodeEnv } from './programs/settings/env-types.js'
+export { SECRETS_PREFIX } from './programs/settings/secret-shelf.js'
+export { hasUpgradedMethod } from './programs/upgraded-method.js'
+export {
+  backupInWords,
+  callAsTenant,
+  type DeclaredEnv,
+  type DeclaredMachine,
+  type DeclaredWorkload,
+  type LastBackup,
+  type NodeRules,
+  type TenantRules,
+} from './rulebook.js'
+export type { MigrationTarget } from './scheduling/migration-targets.js'
+export type { RunOptions, StartedWorkload } from './scheduling/run-options.js'
 export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { CallCounts, FigurePoint, WorkloadFigures } from './workloads/figure-types.js'

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ts from 'typescript'
 import { afterAll, expect, test } from 'vitest'
-import { testProgram } from '../src/testing.ts'
+import { testProgram } from '../src/entries/testing.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-globals-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -6,7 +6,7 @@ import { type SignedItem, type Signer, systemClock, type TlsCredentials } from '
 import { foundCluster, openIdentity, openTrustStore } from '@dwcp/security'
 import { SeededRandom } from '@dwcp/sim'
 import { afterAll, expect, it } from 'vitest'
-import { nodeSigner } from '../src/membership/node-signer.ts'
+import { nodeSigner } from '../src/certificates/node-signer.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-signer-'))
 afterAll(() => rmSync(folder, { recursive: true }))

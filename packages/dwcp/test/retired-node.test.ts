@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { type Signer, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { nodeSigner } from '../src/certificates/node-signer.ts'
 import { type DwcpNode, revokeMember, startNode } from '../src/index.ts'
-import { nodeSigner } from '../src/membership/node-signer.ts'
 import { type ClusterMember, createCluster } from './cluster.ts'
 
 const WEEK_MS = 7 * 86_400_000

@@ -1,10 +1,10 @@
 import { type ConnectOptions, connect, type Session } from '@dwcp/amst/sessions'
 import { codeOf, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import { type Address, DwcpError, isDwcpError, type NodeId, type PeerTrust, silentLogger } from '@dwcp/interface'
+import { followStatements } from '../certificates/client-statements.js'
 import { CLIENT_SERVICE, RELAY_SERVICE } from '../links/link-monitor.js'
 import { refuseObjects } from '../links/refuse-objects.js'
 import { hasStatements } from '../links/statement-store.js'
-import { followStatements } from '../membership/client-statements.js'
 import { RESULTS_CHANNEL } from '../workloads/batch-messages.js'
 import { type NodePlace, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
 

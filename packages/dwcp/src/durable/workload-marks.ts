@@ -2,7 +2,7 @@ import { hash, randomBytes } from 'node:crypto'
 import type { Kv } from '@dwcp/acp'
 import { LinkedAbort } from '@dwcp/base'
 import { type DiskContent, DwcpError, type Grant, isDwcpError, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
-import { asAdministrator, membersOf } from '../membership/group-members.js'
+import { asAdministrator, membersOf } from '../certificates/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 

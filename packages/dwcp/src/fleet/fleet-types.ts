@@ -13,7 +13,7 @@ import type {
 } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
 import type { ImageUpgradeOptions } from '../kinds/image-upgrade.js'
-import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
+import type { UpgradedWorkload, UpgradeOptions } from '../programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
 import type { StandbyStatus, WorkloadStatus, WorkloadStatusName } from '../workloads/workload-status.js'

@@ -1,7 +1,7 @@
 import type { Group } from '@dwcp/acp'
 import type { Clock, NodeId } from '@dwcp/interface'
 import type { Broadcast } from '../broadcast.js'
-import { membersOf } from '../membership/group-members.js'
+import { membersOf } from '../certificates/group-members.js'
 import type { FindProblems } from '../workloads/health-types.js'
 import type { FleetView } from './fleet-view.js'
 

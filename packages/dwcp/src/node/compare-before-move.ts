@@ -4,9 +4,9 @@ import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { askToVerify } from '../durable/ask-to-verify.js'
 import { findingInWords } from '../durable/copy-types.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
-import { disksError } from '../kinds/machines/boot-refusals.js'
-import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
-import { differenceOf, faultOf, usableOf } from '../kinds/machines/off-copies.js'
+import { disksError } from '../machines/boot-refusals.js'
+import type { FleetDisks } from '../machines/fleet-disks.js'
+import { differenceOf, faultOf, usableOf } from '../machines/off-copies.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 export interface ComparisonParts extends Pick<NodeContext, 'clock' | 'options'>, Pick<Runtime, 'durable' | 'standbys'> {

@@ -3,7 +3,7 @@ import { callListener, LinkedAbort, messageOf, reportThrown, sleepUntilAborted, 
 import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
 import type { FleetView } from '../fleet/fleet-view.js'
-import type { SnapshotCustody } from '../kinds/machines/snapshot-custody.js'
+import type { SnapshotCustody } from '../machines/snapshot-custody.js'
 import { statusInWords } from '../workloads/workload-status.js'
 import { type ComparisonParts, compareForOrder } from './compare-before-move.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'

@@ -1,8 +1,8 @@
 import type { Group } from '@dwcp/acp'
 import { sleepUntilAborted } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
+import { isLargeGroup, membersOf } from '../certificates/group-members.js'
 import type { Network } from '../links/network.js'
-import { isLargeGroup, membersOf } from '../membership/group-members.js'
 
 const LARGE_GROUP_PAUSE_MS = 2000
 

@@ -13,10 +13,10 @@ import {
   type TlsCredentials,
   type WorkloadId,
 } from '@dwcp/interface'
+import { knowsOfBeginning, knowsOfGrowth, noteBeginning, noteGrowth } from '../certificates/group-growth.js'
+import { membersOf } from '../certificates/group-members.js'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { RETRY_MS } from '../limits.js'
-import { knowsOfBeginning, knowsOfGrowth, noteBeginning, noteGrowth } from '../membership/group-growth.js'
-import { membersOf } from '../membership/group-members.js'
 import { endLostWorkloads } from '../workloads/group-recovery.js'
 
 /**

@@ -6,9 +6,9 @@ import { DwcpError, type Logger, type MessageTransport, type NodeId, type Princi
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
+import { membersOf } from '../certificates/group-members.js'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { messageParser, Name } from '../links/message-parser.js'
-import { membersOf } from '../membership/group-members.js'
 import type { NodeOptions } from './node-options.js'
 
 /** What a member remembers of the recoveries of its group. */

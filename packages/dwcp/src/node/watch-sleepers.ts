@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { membersOf } from '../certificates/group-members.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { setBounded } from '../links/bounded-map.js'
-import { membersOf } from '../membership/group-members.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 /** A message on it is the name of a workload for which a call waits: docs/wire/keepers.md. */

@@ -3,7 +3,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { CopyFinding, CopyStatus } from '../durable/copy-types.js'
 import type { NodeDisks } from '../fleet/disk-records.js'
-import { differenceOf, faultOf, isOfLastRun, type KnownDisks, wholeOf } from '../kinds/machines/off-copies.js'
+import { differenceOf, faultOf, isOfLastRun, type KnownDisks, wholeOf } from '../machines/off-copies.js'
 
 /**
  * @param checked - What the checks of its node say of these disks, if they look at them.

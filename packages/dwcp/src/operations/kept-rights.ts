@@ -1,6 +1,6 @@
 // What stays as it is when the store is replaced by a backup, so that no right comes back and no workload runs in two clusters.
 import type { Kv, Selection } from '@dwcp/acp'
-import { SECRETS_PREFIX } from '../kinds/programs/settings/secret-shelf.js'
+import { SECRETS_PREFIX } from '../programs/settings/secret-shelf.js'
 import { HOLD_PREFIX } from '../workloads/handed-over.js'
 
 const CONTROL = 'dwcp/control/'

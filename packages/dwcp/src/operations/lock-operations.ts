@@ -4,7 +4,7 @@ import type { Kv } from '@dwcp/acp'
 import { LinkedAbort } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
-import { asAdministrator } from '../membership/group-members.js'
+import { asAdministrator } from '../certificates/group-members.js'
 import { INSPECT, type OperationContext, type Operations, operation, requireFollower } from './entry/operation.js'
 import { Amount, Count, NoResult } from './entry/schemas.js'
 

@@ -1,6 +1,6 @@
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { copiesInWords } from '../kinds/machines/off-copies.js'
+import { copiesInWords } from '../machines/off-copies.js'
 import { backupInWords, callAsTenant } from '../rulebook.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Text } from './entry/schemas.js'

@@ -13,8 +13,8 @@ import {
   RunSchema,
 } from '../fleet/fleet-messages.js'
 import { noRoom } from '../fleet/room.js'
-import { EffectUsesSchema, whyEffectsFail } from '../kinds/programs/calls/effect-uses.js'
 import { Name } from '../links/message-parser.js'
+import { EffectUsesSchema, whyEffectsFail } from '../programs/calls/effect-uses.js'
 import { keptOptionsOf } from '../scheduling/kept-options.js'
 import { type OperationContext, type Operations, operation } from './entry/operation.js'
 import { PEER_SECURITY } from './security-operations.js'

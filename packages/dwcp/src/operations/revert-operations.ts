@@ -1,6 +1,6 @@
 import * as v from 'valibot'
-import { previewImageRevert, revertImage, runsImage } from '../kinds/machines/operations/image-upgrades.js'
-import { previewProgramRevert, revertProgram } from '../kinds/programs/operations/upgrade-operations.js'
+import { previewImageRevert, revertImage, runsImage } from '../machines/operations/image-upgrades.js'
+import { previewProgramRevert, revertProgram } from '../programs/operations/upgrade-operations.js'
 import { DEPLOY, type Operations, operation } from './entry/operation.js'
 import { Count, Status, Text } from './entry/schemas.js'
 

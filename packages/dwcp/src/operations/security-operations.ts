@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { credentialWarnings, messageOf, withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
-import { membersOf } from '../membership/group-members.js'
+import { membersOf } from '../certificates/group-members.js'
 import { ROLES } from '../node/operation-types.js'
 import { INSPECT, type Operation, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Count, Described, NoArguments, Text } from './entry/schemas.js'

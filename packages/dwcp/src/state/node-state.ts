@@ -4,7 +4,7 @@ import type { Group } from '@dwcp/acp'
 import { openState, type State, type StateOptions, type SystemState } from '@dwcp/ass'
 import { isDistinctFileName } from '@dwcp/base'
 import type { EvidenceSink, MessageTransport, NodeId } from '@dwcp/interface'
-import { membersOf } from '../membership/group-members.js'
+import { membersOf } from '../certificates/group-members.js'
 
 export interface NodeStateOptions
   extends Pick<StateOptions, 'roster' | 'signer' | 'limits' | 'region' | 'isUnreachable' | 'sharesWith' | 'clock' | 'logger'> {

@@ -12,8 +12,8 @@ import {
   encodeError,
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
-import { Downloads } from '../kinds/programs/calls/downloads.js'
-import { FieldWarnings, withObject } from '../kinds/programs/calls/field-warnings.js'
+import { Downloads } from '../programs/calls/downloads.js'
+import { FieldWarnings, withObject } from '../programs/calls/field-warnings.js'
 import { Engine, type Outcome, type Ticketed } from './engine.js'
 import { carryOut } from './stand-ins.js'
 import type { TestLogLine, TestProgramOptions } from './test-types.js'

@@ -1,6 +1,6 @@
 import type { UpgradeReport } from '@dwcp/interface'
 import type { BuildOptions, Feeds, Methods } from '@dwcp/program'
-import type { EffectContext, Remote } from '../kinds/programs/calls/program-types.js'
+import type { EffectContext, Remote } from '../programs/calls/program-types.js'
 
 /** What a stand-in for another workload gets as `this`. */
 export interface StandInContext {

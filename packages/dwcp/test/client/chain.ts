@@ -1,7 +1,7 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { expect, onTestFinished } from 'vitest'
+import { kv } from '../../src/entries/samples.ts'
 import type { WorkloadClient } from '../../src/index.ts'
-import { kv } from '../../src/samples.ts'
 
 interface ChainOptions {
   readonly open?: number

@@ -1,8 +1,8 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { isDwcpError } from '@dwcp/interface'
 import { expect, onTestFinished } from 'vitest'
+import { kv } from '../../src/entries/samples.ts'
 import { connectClient, type WorkloadClient } from '../../src/index.ts'
-import { kv } from '../../src/samples.ts'
 
 /** A client that raises a number by compare-and-swap. After an answer that was lost, or a request done twice, the next swap fails. */
 export class Counter {

@@ -1,6 +1,6 @@
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { loadWorkload } from '../../src/samples.ts'
+import { loadWorkload } from '../../src/entries/samples.ts'
 import { TestNodes } from './nodes.ts'
 
 const ROUNDS = process.env['DWCP_WHOLE'] === '1' ? 60 : 4

@@ -7,9 +7,9 @@ import { Worker } from 'node:worker_threads'
 import { eventually } from '@dwcp/compliance'
 import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { kv, loadWorkload } from '../../src/entries/samples.ts'
 import type { NodeOptions } from '../../src/index.ts'
 import { refuseUnknownOfNode } from '../../src/node/known-options.ts'
-import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from './nodes.ts'
 
 const BUILT = fileURLToPath(new URL('../../dist/index.cjs', import.meta.url))

@@ -1,7 +1,7 @@
 import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
+import { loadWorkload } from '../../src/entries/samples.ts'
 import { type DwcpError, isDwcpError } from '../../src/index.ts'
-import { loadWorkload } from '../../src/samples.ts'
 import { places, TestNodes } from './nodes.ts'
 
 const failure = (call: Promise<unknown>): Promise<DwcpError> =>

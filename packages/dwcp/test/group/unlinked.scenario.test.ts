@@ -3,8 +3,8 @@
 import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
+import { loadWorkload } from '../../src/entries/samples.ts'
 import type { DwcpNode } from '../../src/index.ts'
-import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from '../fleet/nodes.ts'
 
 const isLinked = (one: DwcpNode, other: DwcpNode) => one.links(other.id)[0]?.up === true

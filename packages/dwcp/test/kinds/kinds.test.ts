@@ -20,12 +20,12 @@ test('nothing in the folder node names a kind of workload', () => {
   expect(files.filter((file) => /wasm|webassembly|qemu/i.test(readFileSync(join(folder, file), 'utf8')))).toEqual([])
 })
 
-test('only the folders below kinds know a kind by its name', () => {
+test('only the folders kinds, machines and programs know a kind by its name', () => {
   const folder = join(import.meta.dirname, '../../src')
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => /(?<!\.test)\.ts$/.test(file))
   const naming = files.filter((file) => /MACHINE_KIND|PROGRAM_KIND|[!=]== '(wasm|qemu)'/.test(readFileSync(join(folder, file), 'utf8')))
   expect(naming).toContain(join('kinds', 'kind-names.ts'))
-  expect(naming.filter((file) => !file.startsWith('kinds'))).toEqual([])
+  expect(naming.filter((file) => !/^(kinds|machines|programs)[\\/]/.test(file))).toEqual([])
 })
 
 test('a driver is refused if it lacks what it declares', async () => {

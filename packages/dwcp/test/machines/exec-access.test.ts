@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { ManualClock } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { startNode } from '../../src/index.ts'
-import { ExecSessions, LEASE_MS } from '../../src/kinds/machines/exec-sessions.ts'
+import { ExecSessions, LEASE_MS } from '../../src/machines/exec-sessions.ts'
 
 const { signal } = new AbortController()
 

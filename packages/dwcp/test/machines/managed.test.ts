@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Machine } from '@dwcp/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { manage } from '../../src/manage.ts'
+import { manage } from '../../src/entries/manage.ts'
 import { host, openSite } from './tiny-machines.ts'
 
 test('a machine is made from an image, and its handle takes each order', {

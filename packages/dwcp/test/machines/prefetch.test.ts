@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { loadWorkload } from '../../src/samples.ts'
+import { loadWorkload } from '../../src/entries/samples.ts'
 import { host, moveChecked, openSite } from './tiny-machines.ts'
 
 const MIB = 1 << 20

@@ -1,6 +1,6 @@
 // What a migration may do, up and down. The classes run in the test kit, which has the engine of a node.
 import { describe, expect, test } from 'vitest'
-import { testProgram } from '../../src/testing.ts'
+import { testProgram } from '../../src/entries/testing.ts'
 import { build, listing, type Subject } from './subjects.ts'
 
 describe('a migration', async () => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
-import { testProgram } from '../../src/testing.ts'
+import { testProgram } from '../../src/entries/testing.ts'
 import { openStage } from '../client/stage.ts'
 import type Hooks from './hooks.ts'
 

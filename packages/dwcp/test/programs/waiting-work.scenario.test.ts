@@ -6,7 +6,7 @@ import { buildProgram } from '@dwcp/program'
 import { decodeFeedEvents, encodeFeedRead } from '@dwcp/program/wire'
 import { describe, expect, test, vi } from 'vitest'
 import type { NodeOptions, Remote } from '../../src/index.ts'
-import { ShardRouter } from '../../src/kinds/programs/calls/shard-router.ts'
+import { ShardRouter } from '../../src/programs/calls/shard-router.ts'
 import { openStage } from '../client/stage.ts'
 import type Worker from './worker.ts'
 

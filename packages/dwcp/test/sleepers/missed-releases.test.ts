@@ -1,6 +1,6 @@
 // An object that sleeps through a release ends up as one that was awake, whatever the constructor of that release begins.
 import { expect, test, vi } from 'vitest'
-import { testProgram } from '../../src/testing.ts'
+import { testProgram } from '../../src/entries/testing.ts'
 import { openStage } from '../client/stage.ts'
 import { buildSource } from './builds.ts'
 

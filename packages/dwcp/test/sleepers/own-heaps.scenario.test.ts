@@ -1,6 +1,6 @@
 import { moduleTraits } from '@dwcp/migration'
 import { expect, test } from 'vitest'
-import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/testing.ts'
+import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/entries/testing.ts'
 import { buildRoom, buildVersion, CROWD, SHARED_HEAP } from './builds.ts'
 import type Room from './room.ts'
 import type { Guest } from './room.ts'

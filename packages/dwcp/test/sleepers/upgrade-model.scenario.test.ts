@@ -2,7 +2,7 @@
 // This draws random steps, and compares the objects with a model that upgrades all of them at once. DWCP_UPGRADE_SEEDS counts the runs.
 import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { testProgram } from '../../src/testing.ts'
+import { testProgram } from '../../src/entries/testing.ts'
 import { buildSource, CROWD } from './builds.ts'
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)

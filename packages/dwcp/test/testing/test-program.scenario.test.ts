@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buildProgram } from '@dwcp/program'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/testing.ts'
+import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/entries/testing.ts'
 import type Shop from './shop.ts'
 
 const FILE = new URL('shop.ts', import.meta.url)

@@ -1,6 +1,6 @@
 import { buildProgram } from '@dwcp/program'
 import { beforeAll, expect, test } from 'vitest'
-import { testProgram } from '../../src/testing.ts'
+import { testProgram } from '../../src/entries/testing.ts'
 import type Chat from './chat.ts'
 import type { Guest } from './chat.ts'
 

@@ -4,8 +4,8 @@ import { untilRoom } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { DurableParts, RestingDisks } from '../../durable/durable-parts.js'
 import type { DurableWorkloads } from '../../durable/durable-workloads.js'
+import type { DurablePrograms } from '../../programs/durable/durable-programs.js'
 import type { KindOptions } from '../kinds.js'
-import type { DurablePrograms } from '../programs/durable/durable-programs.js'
 
 /** What is known only once the node has joined its fleet. */
 type FleetParts = Pick<DurableParts, 'candidates'> & Omit<DurableParts['peers'], keyof OwnerChecks>

@@ -3,7 +3,7 @@ import { doubtCopies } from '../../durable/doubt-copies.js'
 import { needsGroup } from '../../durable/durable-start.js'
 import { DurableWorkloads } from '../../durable/durable-workloads.js'
 import { storeCluster } from '../../durable/stored-cluster.js'
-import { DurablePrograms, openProgramStore, type ProgramStoreParts } from '../programs/durable/durable-programs.js'
+import { DurablePrograms, openProgramStore, type ProgramStoreParts } from '../../programs/durable/durable-programs.js'
 
 /** Opens the copies of all drivers, and gives them to one life cycle. Nothing runs before its `start`. */
 export async function openDurable(parts: ProgramStoreParts): Promise<DurablePrograms> {

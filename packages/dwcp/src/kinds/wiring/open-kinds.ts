@@ -1,12 +1,12 @@
 import { checkArray, checkObject, checkString } from '@dwcp/base'
 import type { HostingDriver, NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
+import { type MachineHooks, openMachineDriver } from '../../machines/driver.js'
 import type { Own } from '../../owned.js'
+import { hostsAndPorts } from '../../programs/calls/allowed-hosts.js'
+import { createProgramDriver } from '../../programs/driver.js'
 import type { Rulebook } from '../../rulebook.js'
 import { type KindOptions, Kinds } from '../kinds.js'
-import { type MachineHooks, openMachineDriver } from '../machines/driver.js'
-import { hostsAndPorts } from '../programs/calls/allowed-hosts.js'
-import { createProgramDriver } from '../programs/driver.js'
 
 const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
 

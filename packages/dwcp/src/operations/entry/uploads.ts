@@ -3,9 +3,9 @@
 import { MAX_ZERO_BYTES, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { membersOf } from '../../certificates/group-members.js'
 import type { HeldImages } from '../../kinds/held-images.js'
 import { maxUploadBytes } from '../../kinds/upload-limit.js'
-import { membersOf } from '../../membership/group-members.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
 import { Base64, Count, Flag } from './schemas.js'
 

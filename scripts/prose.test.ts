@@ -11,8 +11,8 @@ const READS_PROSE = new RegExp(
 
 /** The files that may read a message, each with the author of that message. None of these authors gives a code. */
 const READERS: Readonly<Record<string, string>> = {
-  'cli/src/doctor/addon-checks.ts': 'the addon, and only the wording of a hint depends on it',
-  'cli/src/node/virsh.ts': 'virsh',
+  'cli/src/commands/doctor/addon-checks.ts': 'the addon, and only the wording of a hint depends on it',
+  'cli/src/commands/moves/virsh.ts': 'virsh',
   'control/src/backup/place.ts': 'restic',
   'interface/src/older-messages.ts': 'released nodes',
   'migration/src/engine/left-baselines.ts': 'the addon gives only the text of an error number',

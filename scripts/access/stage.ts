@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { loadServices } from '../../packages/cli/src/node/node-services.ts'
+import { loadServices } from '../../packages/cli/src/daemon/node-services.ts'
 import { ControlClient } from '../../packages/control/src/index.ts'
 import {
   type DwcpNode,

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { formatBytes } from '../src/units.js'
+import { formatBytes } from '../src/terminal/units.js'
 import { Share } from './node-details.js'
 import { Fact, Panel, State } from './panel.js'
 import { Table } from './table.js'

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
-import { PEER_COLUMNS, peerCells } from '../src/specs/peer-text.js'
-import { formatCount } from '../src/units.js'
+import { PEER_COLUMNS, peerCells } from '../src/commands/peers/peer-text.js'
+import { formatCount } from '../src/terminal/units.js'
 import { api } from './connection.js'
 import { Panel } from './panel.js'
 import { usePolled } from './polling.js'

@@ -1,7 +1,7 @@
 import type { DrainProgress, DrainReport, FleetMigrationReport, FleetWorkload, Job } from '@dwcp/core'
-import type { FleetView } from '../src/control/fleet-view.js'
-import { phaseText, whereText } from '../src/migration-text.js'
-import { formatBytes, formatDuration } from '../src/units.js'
+import type { FleetView } from '../src/connection/fleet-view.js'
+import { phaseText, whereText } from '../src/terminal/migration-text.js'
+import { formatBytes, formatDuration } from '../src/terminal/units.js'
 
 /** How many items of a list are named. */
 const NAMED_MAX = 5

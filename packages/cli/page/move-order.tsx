@@ -1,6 +1,6 @@
 import type { FleetMember } from '@dwcp/core'
 import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
-import { formatBytes } from '../src/units.js'
+import { formatBytes } from '../src/terminal/units.js'
 import { api } from './connection.js'
 import { moveSentences } from './job-text.js'
 import { conditionOf } from './node-details.js'

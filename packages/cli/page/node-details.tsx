@@ -1,7 +1,7 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, NodeResources, RelayedLink } from '@dwcp/core'
 import type { ComponentChildren, VNode } from 'preact'
-import { formatBytes, formatCount } from '../src/units.js'
+import { formatBytes, formatCount } from '../src/terminal/units.js'
 import { Bar } from './panel.js'
 import { hrefOf } from './route.js'
 import type { View } from './view.js'

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { formatCount } from '../src/units.js'
+import { formatCount } from '../src/terminal/units.js'
 
 const PAGE_ROWS = 25
 

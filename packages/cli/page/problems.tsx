@@ -1,7 +1,7 @@
 import type { Problem } from '@dwcp/core'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
-import { formatCount } from '../src/units.js'
+import { formatCount } from '../src/terminal/units.js'
 import { hrefOf } from './route.js'
 
 const FIRST_SHOWN = 5

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { formatByteRate } from '../src/units.js'
+import { formatByteRate } from '../src/terminal/units.js'
 import { Chart, type ChartLook } from './chart.js'
 
 const SERIES = ['p90', 'p10', 'p50', 'measured'] as const

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
-import { formatBytes } from '../src/units.js'
+import { formatBytes } from '../src/terminal/units.js'
 import { api } from './connection.js'
 import { textIn } from './job-text.js'
 import { type Order, OrderButtons } from './order-dialog.js'

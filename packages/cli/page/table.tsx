@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact'
-import type { Column } from '../src/table.js'
+import type { Column } from '../src/terminal/table.js'
 
 /** A table of these rows. A column without a title has their buttons. */
 export function Table({ columns, children }: { readonly columns: readonly Column[]; readonly children: ComponentChildren }): VNode {

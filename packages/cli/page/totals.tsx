@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { isDown, toneOf } from '../src/dashboard/spec-tones.js'
 import { isAtRisk, isRunning } from '../src/dashboard/workload-rows.js'
-import { formatCount } from '../src/units.js'
+import { formatCount } from '../src/terminal/units.js'
 import { BackupTotal, StoreTotal } from './backups.js'
 import { Share } from './node-details.js'
 import { Fact } from './panel.js'

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { formatBytes, formatCount, formatDuration } from '../src/units.js'
+import { formatBytes, formatCount, formatDuration } from '../src/terminal/units.js'
 import { Chart, type ChartLook } from './chart.js'
 import { api } from './connection.js'
 import { usePolled } from './polling.js'

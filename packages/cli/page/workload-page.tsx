@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { toneOf } from '../src/dashboard/spec-tones.js'
 import { isMovable } from '../src/dashboard/workload-rows.js'
-import { formatBytes } from '../src/units.js'
+import { formatBytes } from '../src/terminal/units.js'
 import { api } from './connection.js'
 import { Decisions } from './decisions.js'
 import { History } from './history.js'

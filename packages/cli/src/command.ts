@@ -1,5 +1,5 @@
 import { Option, type OptionValues, Command as PlainCommand } from 'commander'
-import { type Output, outputFor } from './output.js'
+import { type Output, outputFor } from './terminal/output.js'
 
 /** Reads the value of an option. Its messages begin with `flag`. */
 type Parse<Value> = (text: string, flag: string) => Value

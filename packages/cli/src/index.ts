@@ -1,3 +1,4 @@
+export type { BundledProgram } from './commands/program-source.js'
 export { runDemo } from './demo/demo.js'
 export type {
   Conversation,
@@ -12,5 +13,4 @@ export type {
   Proof,
 } from './demo/demo-options.js'
 export type { CliErrorCode } from './errors.js'
-export type { BundledProgram } from './program-source.js'
-export { parseBitRate, parseByteRate, parseBytes, parseDuration, parseRatio } from './units.js'
+export { parseBitRate, parseByteRate, parseBytes, parseDuration, parseRatio } from './terminal/units.js'

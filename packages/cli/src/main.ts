@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { EXIT } from './errors.js'
-import { printNotice } from './output.js'
 import { runCommandLine } from './run-command-line.js'
+import { printNotice } from './terminal/output.js'
 
 /**
  * The errors of writing to a reader that has stopped or a terminal that was closed. They are not reported, and the command still cleans up.

@@ -3,15 +3,15 @@ import { isDwcpError } from '@dwcp/interface'
 import { CommanderError } from 'commander'
 import type { Command } from './command.js'
 import { EXIT, exitCodeOf } from './errors.js'
-import { outputFor, printNotice } from './output.js'
 import { packageFolder } from './package-folder.js'
 import { createRootCommand } from './root-command.js'
+import { outputFor, printNotice } from './terminal/output.js'
 
 /** Runs one command line, prints its error if it fails, and resolves to the exit status. */
 export async function runCommandLine(words: readonly string[]): Promise<number> {
   try {
     const parser = await loadParser(words[0], versionOfBuild(packageFolder()))
-    const apart = words[0] === 'exec' ? (await import('./machines/exec-command.js')).withCommandApart(parser, words) : words
+    const apart = words[0] === 'exec' ? (await import('./commands/machines/exec-command.js')).withCommandApart(parser, words) : words
     await parser.parseAsync(apart, { from: 'user' })
     return Number(process.exitCode ?? EXIT.done)
   } catch (error) {
@@ -34,7 +34,7 @@ export async function runCommandLine(words: readonly string[]): Promise<number> 
 async function loadParser(command: string | undefined, version: string): Promise<Command> {
   if (command !== 'node' && command !== 'run') return (await import('./program.js')).createProgram(version)
   const parser = createRootCommand(version)
-  const { addNodeCommands } = await import('./node/commands.js')
+  const { addNodeCommands } = await import('./daemon/commands.js')
   addNodeCommands(parser)
   return parser
 }

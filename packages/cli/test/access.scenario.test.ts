@@ -16,10 +16,10 @@ import { createApiClient } from '@dwcp/gateway/client'
 import { buildProgram } from '@dwcp/program'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { readSecurity } from '../src/connection/security-flags.ts'
 import { runDashboard } from '../src/dashboard/dashboard.ts'
-import { createOutput } from '../src/output.ts'
-import { followCredentials, unusableCredentials } from '../src/security/credential-files.ts'
-import { readSecurity } from '../src/security-flags.ts'
+import { followCredentials, unusableCredentials } from '../src/files/credential-files.ts'
+import { createOutput } from '../src/terminal/output.ts'
 import { hasChromium, launchChromium } from './chromium.ts'
 
 const LONG = { timeout: 300_000 }

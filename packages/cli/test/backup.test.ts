@@ -9,7 +9,7 @@ import type { BackupReport } from '@dwcp/control'
 import { connectClient, kv } from '@dwcp/core'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { reachFleet } from '../src/control/reach-fleet.ts'
+import { reachFleet } from '../src/connection/reach-fleet.ts'
 import { run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 

@@ -7,13 +7,13 @@ import { connectClient, type DwcpNode, startNode } from '@dwcp/core'
 import { loadWorkload } from '@dwcp/core/samples'
 import { reservePort } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type ControlCaller, createCaller } from '../src/control/call.ts'
+import { loadProgram } from '../src/commands/program-source.ts'
+import { type ControlCaller, createCaller } from '../src/connection/call.ts'
 import { runClientProcess } from '../src/demo/client-process.ts'
 import { createDemoClient } from '../src/demo/demo-client.ts'
 import type { Conversation, Proof } from '../src/demo/demo-options.ts'
 import { createChainTester } from '../src/demo/testers.ts'
 import { planWorkloads } from '../src/demo/workload-plan.ts'
-import { loadProgram } from '../src/program-source.ts'
 
 let home: string
 let node: DwcpNode

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { hasIdentity } from '@dwcp/core'
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { firstMembersOf } from '../src/kube/pod-identity.ts'
+import { firstMembersOf } from '../src/commands/kube/pod-identity.ts'
 import { lastObject, run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 

@@ -19,7 +19,7 @@ const UNUSED: Readonly<Record<string, RegExp>> = {
   'durable workloads': /^migration\/src\/(replication\/gate|programs\/log\/)/,
   'what runs in the thread of a program': /^migration\/src\/programs\/(shard\/|worker\/program\.ts)/,
   'transfers of file trees': /^amst\/src\/tree\/(send-tree|tree-directory)/,
-  'the other commands': /^cli\/src\/(program\.ts|(dashboard|fleet|specs|transfer)\/)/,
+  'the other commands': /^cli\/src\/(program\.ts|dashboard\/|commands\/(audit|backup|fleet|peers|specs|transfer|workloads)\/)/,
 }
 
 /** Lets `dwcp node` join a fleet with TLS, and gives the paths of all files that it has loaded until its end. */
@@ -59,7 +59,7 @@ test('an idle node loads nothing that only workloads, groups or other commands u
     for (const [, source] of code.matchAll(/^\/\/ (src\/\S+)$/gm)) loaded.push(`${folder}/${source}`)
     if (/[\u{100}-\u{10ffff}]/u.test(code)) wide.push(`${folder}: ${basename(path)}`)
   }
-  expect(loaded).toEqual(expect.arrayContaining(['dwcp/src/node/start-node.ts', 'cli/src/node/foreground.ts', '/valibot/dist/index.mjs']))
+  expect(loaded).toEqual(expect.arrayContaining(['dwcp/src/node/start-node.ts', 'cli/src/daemon/foreground.ts', '/valibot/dist/index.mjs']))
   for (const [what, pattern] of Object.entries(UNUSED))
     expect
       .soft(

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ControlHandler, openControlSocket } from '@dwcp/base'
 import { expect, test } from 'vitest'
-import { fleetLines } from '../src/fleet/fleet-lines.ts'
+import { fleetLines } from '../src/commands/fleet/fleet-lines.ts'
 import { lastObject, type Run, run } from './command-line.ts'
 import { largeFleet } from './large-fleet.ts'
 

@@ -1,4 +1,4 @@
-import type { FleetView } from '../src/control/fleet-view.ts'
+import type { FleetView } from '../src/connection/fleet-view.ts'
 
 const GIB = 2 ** 30
 const range = (count: number): readonly number[] => Array.from({ length: count }, (_, index) => index)

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import '@dwcp/core'
 import { hashChain, simulation } from '@dwcp/core/samples'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { callNode } from '../src/control/control-socket.ts'
-import { type ForegroundOptions, runForeground } from '../src/node/foreground.ts'
-import { createOutput } from '../src/output.ts'
+import { callNode } from '../src/connection/control-socket.ts'
+import { type ForegroundOptions, runForeground } from '../src/daemon/foreground.ts'
+import { createOutput } from '../src/terminal/output.ts'
 import { lastObject, run } from './command-line.ts'
 
 interface Started {

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type NodeOptions, startNode } from '@dwcp/core'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { callNode } from '../src/control/control-socket.ts'
-import { textOf } from '../src/state/typed-value.ts'
+import { textOf } from '../src/commands/state/typed-value.ts'
+import { callNode } from '../src/connection/control-socket.ts'
 import { lastObject, run } from './command-line.ts'
 
 function newDirectory(): string {

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { connectClient } from '@dwcp/core'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { callNode } from '../src/control/control-socket.ts'
+import { callNode } from '../src/connection/control-socket.ts'
 import { workloadRows } from '../src/dashboard/workload-rows.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 

@@ -9,7 +9,7 @@ import { serveApi, serveProgram } from '@dwcp/gateway'
 import { type Logger, systemClock } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { loadServices } from '../src/node/node-services.ts'
+import { loadServices } from '../src/daemon/node-services.ts'
 import { run } from './command-line.ts'
 
 const LONG = { timeout: 120_000 }

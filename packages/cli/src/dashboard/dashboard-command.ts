@@ -1,8 +1,8 @@
 import type { Address } from '@dwcp/interface'
 import type { Command } from '../command.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
-import { parseAddress } from '../flag-values.js'
-import { listenForInterruption } from '../interruption.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../connection/node-flags.js'
+import { parseAddress } from '../terminal/flag-values.js'
+import { listenForInterruption } from '../terminal/interruption.js'
 
 interface DashboardFlags extends DirectoryFlags {
   readonly listen?: Address

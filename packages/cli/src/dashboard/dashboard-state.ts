@@ -1,4 +1,4 @@
-import type { FleetView } from '../control/fleet-view.js'
+import type { FleetView } from '../connection/fleet-view.js'
 
 /** All that the page is sent. While the node is lost, `fleet` is what it said last. */
 export interface DashboardState {

@@ -1,9 +1,9 @@
 import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
-import { answerWith, type ControlCaller, isUnknownOperation } from '../control/call.js'
-import type { FleetView } from '../control/fleet-view.js'
+import { answerWith, type ControlCaller, isUnknownOperation } from '../connection/call.js'
+import type { FleetView } from '../connection/fleet-view.js'
+import { reachNode } from '../connection/state-directory.js'
 import { cliError } from '../errors.js'
-import { reachNode } from '../state-directory.js'
 import type { DashboardState } from './dashboard-state.js'
 
 const POLL_MS = 1000

@@ -1,7 +1,7 @@
 import { type ControlArguments, isRecord } from '@dwcp/base'
 import type { SpecStatus } from '@dwcp/control'
 import { DwcpError } from '@dwcp/interface'
-import { answerWith } from '../control/call.js'
+import { answerWith } from '../connection/call.js'
 import type { FleetFeed } from './fleet-feed.js'
 
 /** An operation that the page may call. */

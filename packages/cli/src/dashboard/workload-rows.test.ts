@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { FleetView } from '../control/fleet-view.ts'
+import type { FleetView } from '../connection/fleet-view.ts'
 import { isRunning, workloadRows } from './workload-rows.ts'
 
 test('each workload is listed once with its status', () => {

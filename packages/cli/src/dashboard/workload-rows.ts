@@ -1,7 +1,7 @@
 import type { FleetWorkload, OffWorkloadStatus } from '@dwcp/core'
-import type { FleetView } from '../control/fleet-view.js'
-import { shownState } from '../control/shown-state.js'
-import { restartsText } from '../units.js'
+import type { FleetView } from '../connection/fleet-view.js'
+import { shownState } from '../connection/shown-state.js'
+import { restartsText } from '../terminal/units.js'
 import { byUrgency, isDown } from './spec-tones.js'
 
 /** What the loop says of a declared workload. */

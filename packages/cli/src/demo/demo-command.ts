@@ -1,11 +1,11 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { Command } from '../command.js'
+import { BUNDLED } from '../commands/program-source.js'
 import { cliError, usageError } from '../errors.js'
-import { listenForInterruption } from '../interruption.js'
-import type { Output } from '../output.js'
-import { BUNDLED } from '../program-source.js'
-import { createProgressDisplay, type ProgressDisplay } from '../progress-display.js'
-import { formatCount, parseBitRate, parseByteRate, parseBytes, parseDuration, parseRatio } from '../units.js'
+import { listenForInterruption } from '../terminal/interruption.js'
+import type { Output } from '../terminal/output.js'
+import { createProgressDisplay, type ProgressDisplay } from '../terminal/progress-display.js'
+import { formatCount, parseBitRate, parseByteRate, parseBytes, parseDuration, parseRatio } from '../terminal/units.js'
 import type { DemoLink, DemoOptions, DemoReport, DemoStep } from './demo-options.js'
 import { directionLines, placeLines, summaryLines } from './demo-report.js'
 
@@ -65,7 +65,7 @@ export function addDemoCommand(program: Command): void {
     .action(async (flags: DemoFlags, { output }: Command) => {
       using signal = listenForInterruption()
       const options = readOptions(flags)
-      const { warnAboutMissingAddon } = await import('../missing-addon.js')
+      const { warnAboutMissingAddon } = await import('../terminal/missing-addon.js')
       warnAboutMissingAddon()
       using display = await createProgressDisplay(output)
       const show = flags.vm ? (await import('./machine-demo.js')).showMachine : showPrograms

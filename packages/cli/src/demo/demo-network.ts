@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { whyNotHere } from '@dwcp/base'
 import { cliError } from '../errors.js'
 import { packageFolder } from '../package-folder.js'
-import { formatBitRate, formatDuration } from '../units.js'
+import { formatBitRate, formatDuration } from '../terminal/units.js'
 import type { DemoLink } from './demo-options.js'
 
 /** The network between the two nodes: the loopback, or two emulated hosts. */

@@ -1,5 +1,5 @@
 import type { MigrationProgress, MigrationReport } from '@dwcp/core'
-import type { BundledProgram } from '../program-source.js'
+import type { BundledProgram } from '../commands/program-source.js'
 
 /** The link between the two nodes: the loopback of this host, or a link that the WAN lab emulates. */
 export type DemoLink =

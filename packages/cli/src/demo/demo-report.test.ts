@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createPalette } from '../output.js'
+import { createPalette } from '../terminal/output.js'
 import type { Conversation, DemoMigration } from './demo-options.js'
 import { directionLines, summarize, summaryLines } from './demo-report.js'
 

@@ -1,6 +1,6 @@
-import { migrationLines, roundLines } from '../migration-text.js'
-import type { Palette } from '../output.js'
-import { formatBytes, formatCount, formatDuration } from '../units.js'
+import { migrationLines, roundLines } from '../terminal/migration-text.js'
+import type { Palette } from '../terminal/output.js'
+import { formatBytes, formatCount, formatDuration } from '../terminal/units.js'
 import type { Conversation, DemoMigration, DemoNode, DemoReport } from './demo-options.js'
 
 export type Totals = Pick<DemoReport, 'downtimeMs' | 'totalMs' | 'rawBytes' | 'wireBytes'>

@@ -2,9 +2,9 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { unlessAborted, writeAddress } from '@dwcp/base'
-import type { ControlCaller } from '../control/call.js'
-import { ownCommand, startNodeProcess } from '../control/child.js'
-import { statusOf } from '../control/running-node.js'
+import type { ControlCaller } from '../connection/call.js'
+import { ownCommand, startNodeProcess } from '../connection/child.js'
+import { statusOf } from '../connection/running-node.js'
 import { type DemoNetwork, openDemoNetwork } from './demo-network.js'
 import type { DemoLink, DemoNode } from './demo-options.js'
 

@@ -2,15 +2,15 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FleetWorkload } from '@dwcp/core'
 import type { DoorStatus } from '@dwcp/interface'
-import { answerWith } from '../control/call.js'
+import { answerWith } from '../connection/call.js'
 import { cliError } from '../errors.js'
-import type { GuestLab } from '../guest/guest-lab.js'
-import { connectRedis } from '../guest/redis-connection.js'
-import type { Output } from '../output.js'
-import type { ProgressDisplay } from '../progress-display.js'
-import { formatCount, formatDuration } from '../units.js'
+import type { Output } from '../terminal/output.js'
+import type { ProgressDisplay } from '../terminal/progress-display.js'
+import { formatCount, formatDuration } from '../terminal/units.js'
 import type { Proof } from './demo-options.js'
 import type { StagedNode } from './demo-stage.js'
+import type { GuestLab } from './guest/guest-lab.js'
+import { connectRedis } from './guest/redis-connection.js'
 
 /** The death of the guest's host, and what the guest has on the node that took it over. */
 export interface TakeOver {

@@ -4,7 +4,7 @@ import { isRecord } from '@dwcp/base'
 import { HashChainVerifier, hashChain, kv, simulation } from '@dwcp/core/samples'
 import { decodeFeedEvents, decodeResult, encodeCall, encodeFeedRead } from '@dwcp/program/wire'
 import { cliError } from '../errors.js'
-import { formatBytes, formatCount } from '../units.js'
+import { formatBytes, formatCount } from '../terminal/units.js'
 import type { Proof } from './demo-options.js'
 
 export type Ask = (payload: Uint8Array) => Promise<Uint8Array>

@@ -5,7 +5,7 @@ import { openControlSocket } from '@dwcp/base'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
-import { createOutput } from '../../src/output.ts'
+import { createOutput } from '../../src/terminal/output.ts'
 import { hasChromium, launchChromium } from '../chromium.ts'
 import { largeFleet } from '../large-fleet.ts'
 

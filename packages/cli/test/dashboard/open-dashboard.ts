@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
-import { createOutput } from '../../src/output.ts'
+import { createOutput } from '../../src/terminal/output.ts'
 
 /** Serves the dashboard of a node until the test ends, and logs the page in. The test fails if the page has thrown. */
 export async function openDashboard(page: Page, directory: string, isReadOnly = false): Promise<void> {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { connectRedis } from '../../src/guest/redis-connection.ts'
+import { connectRedis } from '../../src/demo/guest/redis-connection.ts'
 import { canRunGuest, DEVICE, startTwoNodes, type TwoNodes } from './two-nodes.ts'
 
 const LIMIT_MS = 180_000

@@ -4,7 +4,7 @@ import { createQemuDriver } from '@dwcp/core/machines'
 import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core/security'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { connectRedis } from '../../src/guest/redis-connection.ts'
+import { connectRedis } from '../../src/demo/guest/redis-connection.ts'
 import { openGuestLab } from '../../src/guest.ts'
 import { canRunGuest } from './two-nodes.ts'
 

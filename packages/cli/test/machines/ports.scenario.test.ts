@@ -8,7 +8,7 @@ import { type DwcpNode, startNode } from '@dwcp/core'
 import { createQemuDriver } from '@dwcp/core/machines'
 import type { HostingDriver } from '@dwcp/interface'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
-import { connectRedis } from '../../src/guest/redis-connection.ts'
+import { connectRedis } from '../../src/demo/guest/redis-connection.ts'
 import { fillGuest, type GuestClient, type GuestLab, openGuestLab, startGuestClient } from '../../src/guest.ts'
 import { canRunGuest } from './two-nodes.ts'
 

@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { DoorStatus } from '@dwcp/interface'
 import { expect, test, vi } from 'vitest'
-import { connectRedis } from '../../src/guest/redis-connection.ts'
+import { connectRedis } from '../../src/demo/guest/redis-connection.ts'
 import { fillGuest, openGuestLab, startGuestClient } from '../../src/guest.ts'
 import { lastObject } from '../command-line.ts'
 import { processesIn } from '../qemu-processes.ts'

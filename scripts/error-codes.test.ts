@@ -34,8 +34,8 @@ test('an application can import the codes of the facade and of migrations, every
   const files = [
     'dwcp/src/errors.ts',
     'migration/src/errors.ts',
-    'migration/src/programs/errors.ts',
-    'migration/src/machines/errors.ts',
+    'wasm/src/errors.ts',
+    'machines/src/errors.ts',
     'hde/src/errors.ts',
     'acp/src/wal/wal.ts',
     'acp/src/kv/kv-error.ts',

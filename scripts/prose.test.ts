@@ -16,12 +16,12 @@ const READERS: Readonly<Record<string, string>> = {
   'control/src/backup/place.ts': 'restic',
   'interface/src/older-messages.ts': 'released nodes',
   'migration/src/engine/left-baselines.ts': 'the addon gives only the text of an error number',
-  'migration/src/machines/backup/archive-file.ts': 'the addon',
-  'migration/src/machines/containers/compression.ts': 'zlib, and only the wording of a refusal depends on it',
-  'migration/src/machines/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
-  'migration/src/machines/stream/nbd-client.ts': 'the C library, through the addon',
-  'migration/src/programs/log/piped-pages.ts': 'the addon',
-  'migration/src/programs/log/recovery.ts': 'V8',
+  'machines/src/backup/archive-file.ts': 'the addon',
+  'machines/src/containers/compression.ts': 'zlib, and only the wording of a refusal depends on it',
+  'machines/src/qemu/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
+  'machines/src/qemu/stream/nbd-client.ts': 'the C library, through the addon',
+  'wasm/src/durable/log/piped-pages.ts': 'the addon',
+  'wasm/src/durable/log/recovery.ts': 'V8',
   'program/src/messages/values.ts': 'the JavaScript engines, and only the wording of a refusal depends on it',
 }
 

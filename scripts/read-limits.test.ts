@@ -14,7 +14,7 @@ const LIMITED_BY = {
   'the package, which ships the file': [
     'ass/documents/bounded-automerge.ts',
     'gateway/sockets/socket-routes.ts',
-    'migration/programs/driver/bundled-programs.ts',
+    'wasm/driver/bundled-programs.ts',
     'program/builder/build-program.ts',
   ],
   'the terminal, whose line it is': ['cli/commands/confirm.ts', 'cli/commands/settings/env-commands.ts'],
@@ -23,9 +23,9 @@ const LIMITED_BY = {
   'a process of our own, whose answer it is': [
     'cli/connection/child.ts',
     'cli/demo/guest/guest-shell.ts',
-    'migration/machines/disks/image-map.ts',
-    'migration/machines/inline/whole-image.ts',
-    'migration/machines/qmp.ts',
+    'machines/disks/image-map.ts',
+    'machines/disk-images/whole-image.ts',
+    'machines/qemu/qmp.ts',
   ],
 }
 

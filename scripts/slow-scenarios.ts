@@ -96,7 +96,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/federation/test/handover.scenario.test.ts',
   'packages/federation/test/shards.scenario.test.ts',
   'packages/gateway/test/sockets.scenario.test.ts',
-  'packages/migration/test/kept-copy.scenario.test.ts',
+  'packages/machines/test/kept-copy.scenario.test.ts',
   'packages/sim/test/fleet/clocks.scenario.test.ts',
   'packages/sim/test/fleet/failed-disk.scenario.test.ts',
   'packages/sim/test/fleet/failover-times.scenario.test.ts',

@@ -15,7 +15,7 @@ import {
   startNode,
 } from '../../packages/dwcp/src/index.ts'
 import { silentLogger } from '../../packages/interface/src/index.ts'
-import { inspectHost } from '../../packages/migration/src/machines/host.ts'
+import { inspectHost } from '../../packages/machines/src/qemu/host.ts'
 import { buildProgram } from '../../packages/program/src/index.ts'
 import { reservePort } from '../../packages/sim/src/reserve-port.ts'
 import { root } from '../workspace.mjs'

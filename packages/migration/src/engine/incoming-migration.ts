@@ -1,4 +1,5 @@
 import { disposable, messageOf, Notifier, unlessAborted, untilAborted, untilAnswered } from '@dwcp/base'
+import { decodePipeRun, PIPE_EXTENSION, readFrames } from '@dwcp/base/moves'
 import {
   type Decoder,
   type Digest,
@@ -16,8 +17,6 @@ import {
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
 import { isDurable, type Outcome, type PrepareAnswer } from './migration-messages.js'
-import { decodePipeRun, PIPE_EXTENSION } from './pages/pipe-frame.js'
-import { readFrames } from './pages/state-framing.js'
 import type { PipeReceiver } from './pipe-receiver.js'
 import { REPLY_EXTENSION, sendReplies } from './replies.js'
 

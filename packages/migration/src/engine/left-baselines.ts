@@ -1,8 +1,8 @@
 import { availableParallelism } from 'node:os'
 import { LinkedAbort, messageOf, sleepUntilAborted } from '@dwcp/base'
+import { PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import type { Clock, LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
 import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
-import { PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
 
 const MAX_THREADS = 4
 /** A baseline that is a file waits so long. It would compete with the first answers of its workload, and with the other moves of a drain. */

@@ -1,8 +1,8 @@
+import type { RequestClient } from '@dwcp/base/moves'
 import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
 import type { LeftBaselines } from './left-baselines.js'
 import type { MigrationQuestion } from './migration-messages.js'
 import type { AwaitedReplies } from './replies.js'
-import type { RequestClient } from './request-client.js'
 
 /** The channel of the state streams; questions go over `migration`. */
 export const STATE_CHANNEL = 'migration/state'

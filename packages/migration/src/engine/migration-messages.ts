@@ -1,6 +1,6 @@
+import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from '@dwcp/base/moves'
 import type { Digest, Grant, NodeId, WorkloadId, WorkloadManifest } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from './parser.js'
 
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { callListener, checkArray, checkObject, checkString, LinkedAbort, onAbort, reportThrown, withoutUndefined } from '@dwcp/base'
+import { closedError, createRequestClient } from '@dwcp/base/moves'
 import {
   type Clock,
   DwcpError,
@@ -30,7 +31,6 @@ import { OutgoingMigration } from './outgoing-migration.js'
 import { sendPrefetch } from './outgoing-prefetch.js'
 import { OutgoingStandby } from './outgoing-standby.js'
 import { AwaitedReplies, REPLY_CHANNEL } from './replies.js'
-import { closedError, createRequestClient } from './request-client.js'
 import { askWhereabouts } from './workload-location.js'
 
 /** The transport, codec, ownership and drivers that a migrator works with, and its limits. */

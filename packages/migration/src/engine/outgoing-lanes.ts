@@ -1,8 +1,8 @@
+import { PIPE_EXTENSION } from '@dwcp/base/moves'
 import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
 import { isDurable } from './migration-messages.js'
-import { openPeerLanes } from './pages/peer-pipe.js'
-import { PIPE_EXTENSION } from './pages/pipe-frame.js'
+import { openPeerLanes } from './peer-pipe.js'
 import type { HeldStates } from './prepare-target.js'
 
 interface WantedLanes {

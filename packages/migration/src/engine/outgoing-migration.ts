@@ -1,4 +1,5 @@
 import { callListener, disposable, LinkedAbort, reportThrown, unlessAborted } from '@dwcp/base'
+import { isRefusal } from '@dwcp/base/moves'
 import {
   DwcpError,
   type Grant,
@@ -20,7 +21,6 @@ import type { OutgoingStandby } from './outgoing-standby.js'
 import { PipeSender } from './pipe-sender.js'
 import { askHeldStates, cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
 import { REPLY_EXTENSION } from './replies.js'
-import { isRefusal } from './request-client.js'
 import { watchForStall } from './stall-watch.js'
 import { type SentState, StateSender, type StateSenderOptions } from './state-sender.js'
 import { TargetLink } from './target-link.js'

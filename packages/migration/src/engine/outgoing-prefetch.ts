@@ -1,12 +1,11 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { disposable, guarded, sleep, withoutUndefined } from '@dwcp/base'
+import { frameHeader, isRefusal } from '@dwcp/base/moves'
 import { type Digest, DwcpError, type NodeId, type StateChunk, type Workload } from '@dwcp/interface'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
 import type { PrefetchOptions, PrefetchReport } from './migration-report.js'
-import { frameHeader } from './pages/state-framing.js'
 import { cancelTarget, prepareTarget } from './prepare-target.js'
-import { isRefusal } from './request-client.js'
 
 /** The share of the link is forecast anew after this time. */
 const HORIZON_MS = 1_000

@@ -1,4 +1,5 @@
 import { onAbort, unlessAborted } from '@dwcp/base'
+import { PIPE_PAGE_BYTES, type PipeRun } from '@dwcp/base/moves'
 import {
   type BaselineImage,
   DwcpError,
@@ -10,7 +11,6 @@ import {
 } from '@dwcp/interface'
 import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 import type { MigrationContext } from './migration-context.js'
-import { PIPE_PAGE_BYTES, type PipeRun } from './pages/pipe-frame.js'
 import { PipeTotals } from './pipe-totals.js'
 
 const NOTHING = new Uint8Array(0)

@@ -1,8 +1,8 @@
 import { onAbort, sleep } from '@dwcp/base'
+import { encodePipeRun, PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import { isDwcpError, type Lanes, type PagePipe, type Region } from '@dwcp/interface'
 import { openPipe, type Pipe } from '@dwcp/native-rdma/pipe'
 import type { MigrationContext } from './migration-context.js'
-import { encodePipeRun, PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
 import { PipeTotals } from './pipe-totals.js'
 import type { HeldStates } from './prepare-target.js'
 

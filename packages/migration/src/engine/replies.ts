@@ -1,10 +1,10 @@
 // What the driver on a target tells the export on the source, in an object of its own: docs/wire/migration.md.
 
 import { AsyncQueue, LinkedAbort, onAbort, untilAborted } from '@dwcp/base'
+import { frameHeader, readFrames } from '@dwcp/base/moves'
 import type { Clock, MessageTransport } from '@dwcp/interface'
 import { DwcpError, type ExportTarget, type IncomingObject, type NodeId, type Workload, type WorkloadTarget } from '@dwcp/interface'
 import { streamHeader } from './migration-messages.js'
-import { frameHeader, readFrames } from './pages/state-framing.js'
 
 interface ReplyContext {
   readonly transport: MessageTransport

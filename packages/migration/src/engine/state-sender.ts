@@ -1,4 +1,5 @@
 import { AsyncQueue, onAbort, withoutUndefined } from '@dwcp/base'
+import { frameHeader, PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import {
   type Digest,
   DwcpError,
@@ -14,8 +15,6 @@ import type { MigrationContext } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './migration-report.js'
 import type { StandbyRounds } from './outgoing-standby.js'
-import { PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
-import { frameHeader } from './pages/state-framing.js'
 import type { PipeSender } from './pipe-sender.js'
 import { createPrecopyPolicy } from './precopy-policy.js'
 import type { TargetLink } from './target-link.js'

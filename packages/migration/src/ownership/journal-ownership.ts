@@ -1,4 +1,5 @@
 import { checkNumber, checkObject, checkPositive, checkString, KeyedSerialQueue, TIMER_MS_MAX, unlessAborted } from '@dwcp/base'
+import { createRequestClient } from '@dwcp/base/moves'
 import {
   type Clock,
   type DurableOwnership,
@@ -12,7 +13,6 @@ import {
   systemClock,
   type WorkloadId,
 } from '@dwcp/interface'
-import { createRequestClient } from '../engine/request-client.js'
 import type { FormerWorkloads } from './former-workloads.js'
 import type { Journal } from './journal.js'
 import { KnownRecords } from './known-records.js'

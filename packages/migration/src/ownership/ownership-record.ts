@@ -1,6 +1,6 @@
+import { Count, Name, type Parser, parserOf, Reason } from '@dwcp/base/moves'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Count, Name, type Parser, parserOf, Reason } from '../engine/parser.js'
 
 /**
  * One attempt to hand a workload over. Each has its own number, so that a refused attempt can never be accepted late. `lineage` is a

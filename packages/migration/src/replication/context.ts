@@ -1,6 +1,5 @@
-import type { Clock, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Clock, Copies, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Heartbeats } from './heartbeats.js'
-import type { Copies } from './state-disk.js'
 
 /** What {@link Keepers} needs of its node. Call {@link Keepers.review} when one of the functions may give another answer. */
 export interface KeepersOptions {

@@ -1,12 +1,11 @@
 import { checkFields, checkFunction, GRACE_MS, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
-import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
-import { readFrames } from '../engine/pages/state-framing.js'
+import { readFrames } from '@dwcp/base/moves'
+import type { Grant, IncomingObject, NodeId, ReplicatedWorkload, WorkloadId } from '@dwcp/interface'
 import type { KeepersContext, KeepersOptions } from './context.js'
 import { Heartbeats } from './heartbeats.js'
 import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
 import { type KeepersStatus, Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
-import type { ReplicatedWorkload } from './state-disk.js'
 
 export type { KeepersStatus }
 

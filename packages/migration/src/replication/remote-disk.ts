@@ -1,12 +1,11 @@
 import { APPEND_TIMEOUT_MS, CHECKPOINT_TIMEOUT_MS, HEARTBEAT_MS, LinkedAbort, patientClock } from '@dwcp/base'
-import type { DiskContent, LogRecord } from '@dwcp/interface'
+import { frameHeader } from '@dwcp/base/moves'
+import type { DiskContent, LogRecord, StateDisk } from '@dwcp/interface'
 import { DwcpError, type NodeId } from '@dwcp/interface'
-import { openPeerPipe, type PeerPipe } from '../engine/pages/peer-pipe.js'
-import { frameHeader } from '../engine/pages/state-framing.js'
+import { openPeerPipe, type PeerPipe } from '../engine/peer-pipe.js'
 import type { KeepersContext, Stopwatch } from './context.js'
 import { lanesOf } from './copy-lanes.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
-import type { StateDisk } from './state-disk.js'
 
 type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'tickSoon' | 'time' | 'transport' | 'usesPipe'>
 

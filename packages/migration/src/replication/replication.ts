@@ -1,5 +1,5 @@
 import { GRACE_MS, LATE_MS, messageOf, onAbort, replicaSilenceMs } from '@dwcp/base'
-import type { Grant, NodeId } from '@dwcp/interface'
+import type { Grant, NodeId, ReplicatedWorkload } from '@dwcp/interface'
 import { type KeepersContext, MAX_REPLICAS, type Stopwatch } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
 import { DropCheck } from './drop-check.js'
@@ -7,7 +7,6 @@ import { type Message, post } from './messages.js'
 import { RemoteDisk } from './remote-disk.js'
 import { Replica } from './replica.js'
 import { Resignation } from './resignation.js'
-import type { ReplicatedWorkload } from './state-disk.js'
 
 /** How long the copies must have been sound before a better node is looked for. */
 const SWAP_AFTER_MS = 10_000

@@ -1,7 +1,6 @@
 import { cutOffLimitMs, HEARTBEAT_MS, STALL_MS, stuckLimitMs } from '@dwcp/base'
-import type { Grant } from '@dwcp/interface'
+import type { Grant, ReplicatedWorkload } from '@dwcp/interface'
 import type { KeepersContext, Stopwatch } from './context.js'
-import type { ReplicatedWorkload } from './state-disk.js'
 
 /**
  * What may keep an owner from going on.

@@ -37,7 +37,7 @@ const PLANTS: readonly Plant[] = [
     fault: 'answers that wait for no replica',
     edits: [
       {
-        file: 'packages/migration/src/replication/gate.ts',
+        file: 'packages/base/src/durable/gate.ts',
         from: 'of this.#required) index',
         to: "of this.#required) if (!PLANTED || disk === '(own)') index",
       },

@@ -154,9 +154,6 @@ importers:
       '@dwcp/interface':
         specifier: workspace:*
         version: link:../packages/interface
-      '@dwcp/migration':
-        specifier: workspace:*
-        version: link:../packages/migration
       '@dwcp/native-rdma':
         specifier: workspace:*
         version: link:../packages/native-rdma
@@ -166,6 +163,9 @@ importers:
       '@dwcp/program':
         specifier: workspace:*
         version: link:../packages/program
+      '@dwcp/wasm':
+        specifier: workspace:*
+        version: link:../packages/wasm
       '@peculiar/x509':
         specifier: 2.2.0
         version: 2.2.0
@@ -351,12 +351,18 @@ importers:
       '@dwcp/interface':
         specifier: workspace:^
         version: link:../interface
+      '@msgpack/msgpack':
+        specifier: 3.1.5
+        version: 3.1.5
       chardet:
         specifier: 2.2.4
         version: 2.2.4
       iconv-lite:
         specifier: 1.1.0
         version: 1.1.0
+      valibot:
+        specifier: 1.6.0
+        version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -606,6 +612,9 @@ importers:
       '@dwcp/itp':
         specifier: workspace:^
         version: link:../itp
+      '@dwcp/machines':
+        specifier: workspace:^
+        version: link:../machines
       '@dwcp/migration':
         specifier: workspace:^
         version: link:../migration
@@ -615,6 +624,9 @@ importers:
       '@dwcp/security':
         specifier: workspace:^
         version: link:../security
+      '@dwcp/wasm':
+        specifier: workspace:^
+        version: link:../wasm
       '@msgpack/msgpack':
         specifier: 3.1.5
         version: 3.1.5
@@ -855,7 +867,7 @@ importers:
         specifier: 'catalog:'
         version: 5.1.2(@opentelemetry/api@1.9.1)(@types/node@26.6.13)(@vitest/coverage-v8@5.1.2)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
 
-  packages/migration:
+  packages/machines:
     dependencies:
       '@dwcp/interface':
         specifier: workspace:^
@@ -888,9 +900,52 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.13
-      assemblyscript:
-        specifier: 0.28.21
-        version: 0.28.21
+      fast-check:
+        specifier: 5.0.1
+        version: 5.0.1
+      tsup:
+        specifier: 'catalog:'
+        version: 9.0.0(jiti@2.7.0)(postcss@8.5.36)(typescript@6.0.3)(yaml@2.9.1)
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.2(@opentelemetry/api@1.9.1)(@types/node@26.6.13)(@vitest/coverage-v8@5.1.2)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/migration:
+    dependencies:
+      '@dwcp/interface':
+        specifier: workspace:^
+        version: link:../interface
+      '@dwcp/machines':
+        specifier: workspace:^
+        version: link:../machines
+      '@dwcp/native-rdma':
+        specifier: workspace:^
+        version: link:../native-rdma
+      '@dwcp/wasm':
+        specifier: workspace:^
+        version: link:../wasm
+      '@msgpack/msgpack':
+        specifier: 3.1.5
+        version: 3.1.5
+      valibot:
+        specifier: 1.6.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
+      '@dwcp/base':
+        specifier: workspace:*
+        version: link:../base
+      '@dwcp/compliance':
+        specifier: workspace:*
+        version: link:../compliance
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.13
       fast-check:
         specifier: 5.0.1
         version: 5.0.1
@@ -1198,6 +1253,49 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.13
+      tsup:
+        specifier: 'catalog:'
+        version: 9.0.0(jiti@2.7.0)(postcss@8.5.36)(typescript@6.0.3)(yaml@2.9.1)
+      typescript:
+        specifier: 'catalog:'
+        version: 6.0.3
+      vitest:
+        specifier: 'catalog:'
+        version: 5.1.2(@opentelemetry/api@1.9.1)(@types/node@26.6.13)(@vitest/coverage-v8@5.1.2)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/wasm:
+    dependencies:
+      '@dwcp/interface':
+        specifier: workspace:^
+        version: link:../interface
+      '@dwcp/native-rdma':
+        specifier: workspace:^
+        version: link:../native-rdma
+      '@msgpack/msgpack':
+        specifier: 3.1.5
+        version: 3.1.5
+      valibot:
+        specifier: 1.6.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
+      '@dwcp/base':
+        specifier: workspace:*
+        version: link:../base
+      '@dwcp/compliance':
+        specifier: workspace:*
+        version: link:../compliance
+      '@dwcp/sim':
+        specifier: workspace:*
+        version: link:../sim
+      '@types/node':
+        specifier: 'catalog:'
+        version: 26.6.13
+      assemblyscript:
+        specifier: 0.28.21
+        version: 0.28.21
+      fast-check:
+        specifier: 5.0.1
+        version: 5.0.1
       tsup:
         specifier: 'catalog:'
         version: 9.0.0(jiti@2.7.0)(postcss@8.5.36)(typescript@6.0.3)(yaml@2.9.1)

@@ -23,6 +23,9 @@ const oneByteComments = {
 /** esbuild exports getters, which `jest.spyOn` cannot replace. */
 const PLAIN_EXPORTS = 'module.exports = { ...module.exports };'
 
+/** Bundles private siblings from their source files, so that those which a package does not use are left out whole. */
+export const fromSource = (options: object): object => Object.assign(options, { conditions: ['@dwcp/source'] })
+
 /** How every package is built: types are written by scripts/dts.mjs. esbuild drops unused code; `treeshake` would take eight times as long. */
 export function library(
   entry: readonly string[] | Readonly<Record<string, string>>,

@@ -11,7 +11,10 @@ const INTERFACE = '@dwcp/interface'
 /** Every package but the interface may use this one. It is bundled, so no published package depends on it. */
 const BASE = '@dwcp/base'
 const TABLE = '@dwcp/table'
-const COMPONENTS = ['@dwcp/amst', '@dwcp/hde', '@dwcp/pba', '@dwcp/ass', '@dwcp/acp', '@dwcp/itp', '@dwcp/migration']
+const DRIVERS = ['@dwcp/machines', '@dwcp/wasm']
+const COMPONENTS = ['@dwcp/amst', '@dwcp/hde', '@dwcp/pba', '@dwcp/ass', '@dwcp/acp', '@dwcp/itp', '@dwcp/migration', ...DRIVERS]
+/** Entries of `@dwcp/migration` re-export the names of the drivers that its README shows. */
+const RE_EXPORTED = [...DRIVERS, '@dwcp/wasm/durable', '@dwcp/wasm/host']
 
 /** What the sources of a package may import from its siblings. A package that is not listed may import nothing. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -22,7 +25,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/security': [INTERFACE, `${NATIVE}/lock`],
   '@dwcp/amst': [INTERFACE, `${NATIVE}/socket`, `${NATIVE}/hash`, `${NATIVE}/stream`, `${NATIVE}/lock`],
   '@dwcp/hde': [INTERFACE, `${NATIVE}/chunk`, `${NATIVE}/codec`, `${NATIVE}/delta`, `${NATIVE}/hash`, `${NATIVE}/lock`],
-  '@dwcp/migration': [INTERFACE, `${NATIVE}/memory`, `${NATIVE}/hash`, `${NATIVE}/lock`, `${NATIVE}/pipe`],
+  '@dwcp/migration': [INTERFACE, `${NATIVE}/memory`, `${NATIVE}/lock`, `${NATIVE}/pipe`, ...RE_EXPORTED],
+  '@dwcp/machines': [INTERFACE, `${NATIVE}/memory`, `${NATIVE}/hash`, `${NATIVE}/pipe`],
+  '@dwcp/wasm': [INTERFACE, `${NATIVE}/memory`, `${NATIVE}/hash`, `${NATIVE}/pipe`],
   '@dwcp/pba': [INTERFACE, TABLE],
   '@dwcp/ass': [INTERFACE],
   '@dwcp/acp': [INTERFACE, `${NATIVE}/file`, `${NATIVE}/lock`],
@@ -43,7 +48,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/amst/sessions',
     '@dwcp/migration/durable',
     '@dwcp/migration/host',
-    '@dwcp/migration/qemu',
+    '@dwcp/wasm/durable',
+    '@dwcp/wasm/host',
     '@dwcp/pba/advisor',
     '@dwcp/program/wire',
     '@dwcp/security/reputation',
@@ -118,7 +124,7 @@ const all = packages()
 
 describe.each(all)('$name', ({ name, directory, manifest }) => {
   const allowed = MAY_IMPORT[name]
-  const imports = importsOf(directory).filter(({ specifier }) => ![BASE, `${BASE}/text`].includes(specifier) || name === INTERFACE)
+  const imports = importsOf(directory).filter(({ specifier }) => !specifier.startsWith(BASE) || name === INTERFACE)
 
   test('has its place in the list of arrows', () => {
     expect(allowed).toBeDefined()
@@ -157,8 +163,15 @@ describe.each(all)('$name', ({ name, directory, manifest }) => {
 
 test('no component imports another one, by the list itself', () => {
   for (const component of COMPONENTS) {
-    expect(MAY_IMPORT[component]?.filter((entry) => ![INTERFACE, TABLE].includes(entry) && !entry.startsWith(`${NATIVE}/`))).toEqual([])
+    const entries = MAY_IMPORT[component]?.filter((entry) => component !== '@dwcp/migration' || !RE_EXPORTED.includes(entry))
+    expect(entries?.filter((entry) => ![INTERFACE, TABLE].includes(entry) && !entry.startsWith(`${NATIVE}/`))).toEqual([])
   }
+})
+
+test('only the entries of @dwcp/migration name a driver', () => {
+  const directory = all.find(({ name }) => name === '@dwcp/migration')?.directory ?? ''
+  const ofDrivers = importsOf(directory).filter(({ specifier, isTest }) => !isTest && RE_EXPORTED.includes(specifier))
+  expect([...new Set(ofDrivers.map(({ file }) => dirname(file)))]).toEqual(['src'])
 })
 
 test('@dwcp/interface does no I/O: its sources import nothing, not even from Node', () => {

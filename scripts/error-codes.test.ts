@@ -8,7 +8,11 @@ const CODE = /'(ERR_[A-Z0-9]+(?:_[A-Z0-9]+)+)'/g
 const ROW = /^\|[ \t]*`(ERR_[A-Z0-9_]+)`[ \t]*\|[ \t]*[^\s|].*\|[ \t]*[^\s|].*\|[ \t]*$/gm
 
 /** Interfaces whose error codes start with the name of the interface, by the package that implements them. */
-const SEAMS: Readonly<Record<string, readonly string[]>> = { '@dwcp/migration': ['WORKLOAD', 'OWNERSHIP'] }
+const SEAMS: Readonly<Record<string, readonly string[]>> = {
+  '@dwcp/machines': ['MACHINE'],
+  '@dwcp/migration': ['OWNERSHIP'],
+  '@dwcp/wasm': ['WORKLOAD'],
+}
 
 /** Codes of Node.js that the source catches, and never throws. */
 const OF_NODE = ['ERR_SCRIPT_EXECUTION_TIMEOUT']
@@ -43,7 +47,7 @@ test('an application can import the codes of the facade and of migrations, every
     'security/src/errors.ts',
   ]
   const listed = files.flatMap((file) => codesOf(join(root, 'packages', file)))
-  const used = ['@dwcp/core', '@dwcp/migration'].flatMap((name) => [...(declared.get(name) ?? [])])
+  const used = ['@dwcp/core', '@dwcp/machines', '@dwcp/migration', '@dwcp/wasm'].flatMap((name) => [...(declared.get(name) ?? [])])
   expect(used.filter((code) => !listed.includes(code) && !OF_NODE.includes(code))).toEqual([])
 })
 

@@ -9,6 +9,8 @@ const SAYS_NOTHING = /(^|[/-])(utils?|helpers?|common|misc|shared|manager|servic
 
 const MOST_SOURCES = 30
 const MOST_LINES = 450
+/** A node that starts loads the operations, which stand above it. */
+const LOADS_UPWARDS = 'load-operations.ts'
 const ROW = /^\| `([a-z0-9/-]+)\/` \|/gm
 
 const all = packages()
@@ -36,19 +38,26 @@ test.each(withFolders)('the README of $name names each folder', ({ directory }) 
 
 test.each(withFolders)('folders of $name import only those above them', ({ directory }) => {
   const folders = foldersOf(directory)
+  /** A file that lies directly in `src/` has no row, so whoever imports it imports what it does. */
+  const targetsOf = (file: string): readonly string[] =>
+    ts
+      .preProcessFile(readFileSync(join(directory, 'src', file), 'utf8'))
+      .importedFiles.filter(({ fileName }) => fileName.startsWith('.'))
+      .map(({ fileName }) => join(dirname(file), fileName).replace(/\.js$/, '.ts'))
+      .flatMap((target) => (dirname(target) === '.' && target !== LOADS_UPWARDS ? targetsOf(target) : [target]))
   const faults = sourcesOf(directory).flatMap((file) => {
     const from = folders.indexOf(dirname(file))
     if (from < 0) return []
-    const imports = ts.preProcessFile(readFileSync(join(directory, 'src', file), 'utf8')).importedFiles.map(({ fileName }) => fileName)
-    const targets = imports.filter((one) => one.startsWith('.')).map((one) => join(dirname(file), one))
-    return targets.filter((target) => folders.indexOf(dirname(target)) > from).map((target) => `${file} imports ${target}`)
+    return targetsOf(file)
+      .filter((target) => folders.indexOf(dirname(target)) > from)
+      .map((target) => `${file} imports ${target}`)
   })
   expect(faults).toEqual([])
 })
 
-test.each(['migration/src', 'dwcp/src'])('programs and machines in %s do not import each other', (folder) => {
+test('programs and machines in core do not import each other', () => {
   const importsOf = (kind: string): readonly string[] => {
-    const directory = join(root, 'packages', folder, kind)
+    const directory = join(root, 'packages/dwcp/src', kind)
     const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
     return files.flatMap((file) =>
       ts.preProcessFile(readFileSync(join(directory, file), 'utf8')).importedFiles.map(({ fileName }) => fileName),

@@ -99,7 +99,7 @@ export function createMachines() {
 
 /** Installs what an application has once it has installed DWCP, and the compiler of AssemblyScript. */
 function installPackages(folder) {
-  const compiler = join(repository, 'packages', 'migration', 'node_modules', 'assemblyscript')
+  const compiler = join(repository, 'packages', 'wasm', 'node_modules', 'assemblyscript')
   mkdirSync(join(folder, '@dwcp'), { recursive: true })
   mkdirSync(join(folder, '.bin'))
   for (const { name, folder: own } of publishable()) symlinkSync(join(repository, 'packages', own), join(folder, name))

@@ -15,14 +15,14 @@ const READERS: Readonly<Record<string, string>> = {
   'cli/src/commands/moves/virsh.ts': 'virsh',
   'control/src/backup/place.ts': 'restic',
   'interface/src/older-messages.ts': 'released nodes',
-  'migration/src/engine/left-baselines.ts': 'the addon gives only the text of an error number',
   'machines/src/backup/archive-file.ts': 'the addon',
   'machines/src/containers/compression.ts': 'zlib, and only the wording of a refusal depends on it',
   'machines/src/qemu/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
   'machines/src/qemu/stream/nbd-client.ts': 'the C library, through the addon',
+  'migration/src/engine/left-baselines.ts': 'the addon gives only the text of an error number',
+  'program/src/messages/values.ts': 'the JavaScript engines, and only the wording of a refusal depends on it',
   'wasm/src/durable/log/piped-pages.ts': 'the addon',
   'wasm/src/durable/log/recovery.ts': 'V8',
-  'program/src/messages/values.ts': 'the JavaScript engines, and only the wording of a refusal depends on it',
 }
 
 test('only the listed files read the words of a message', () => {

@@ -4,7 +4,7 @@ import { capture, root } from './workspace.mjs'
 
 const BUILDS = {
   benchmarks: [['node_modules/tsup/dist/cli-default.js']],
-  'packages/migration': [['scripts/build-worker.mjs'], ['scripts/build-workloads.mjs']],
+  'packages/wasm': [['scripts/build-worker.mjs'], ['scripts/build-workloads.mjs']],
   'packages/program': [['scripts/build-guest.mjs']],
 }
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { library } from '../../tsup.shared.ts'
+import { fromSource, library } from '../../tsup.shared.ts'
 
 const licenceOf = (name: string): string => readFileSync(new URL(`../program/node_modules/${name}/LICENSE`, import.meta.url), 'utf8')
 
@@ -17,5 +17,5 @@ const entries = { index: 'src/index.ts', ...Object.fromEntries(others) }
 export default library(entries, {
   noExternal: ['@dwcp/program/wire'],
   plugins: [noticeOfDevalue],
-  esbuildOptions: (options: object) => Object.assign(options, { conditions: ['@dwcp/source'] }),
+  esbuildOptions: fromSource,
 })

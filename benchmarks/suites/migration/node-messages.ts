@@ -1,5 +1,5 @@
 import type { Address } from '@dwcp/interface'
-import type { SimulationOptions } from '@dwcp/migration'
+import type { SimulationOptions } from '@dwcp/wasm'
 
 /**
  * How a node moves workloads, in the order of the names: by @dwcp/core as it is, with one encoding for the link's class, under

@@ -1,5 +1,5 @@
 import type { Workload } from '@dwcp/interface'
-import { createWasmDriver, loadWorkload, type WasmWorkload } from '@dwcp/migration'
+import { createWasmDriver, loadWorkload, type WasmWorkload } from '@dwcp/wasm'
 import { openDoor } from './door.js'
 import type { SuiteNode } from './node-messages.js'
 import { receiveCopies, stopAndCopy } from './stop-and-copy.js'

@@ -73,6 +73,7 @@ export { cgroupFolders, freeMemoryBytes, memoryLimits, readKernelFile } from './
 export { authorityFault, chainFault, credentialsOf, credentialWarnings } from './host/credential-warnings.js'
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
 export { OwnTime, patientClock, type Stopwatch } from './host/own-time.js'
+export { FORBIDDEN_IPV4, lookUpPermitted } from './host/permitted-addresses.js'
 export { SteadyDeadlines } from './host/steady-deadlines.js'
 export { refuseUnknown, warnApplication } from './host/unknown-options.js'
 export { invariant } from './invariant.js'

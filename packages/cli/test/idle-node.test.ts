@@ -15,9 +15,9 @@ const UNUSED: Readonly<Record<string, RegExp>> = {
   'the packages above a node': /^(cloud|control|federation|program|telemetry)\/dist\/|^gateway\/dist\/index/,
   consensus: /^acp\/src\/(raft|pbft|group|kv)\//,
   placement: /^itp\//,
-  'virtual machines': /^migration\/src\/machines\//,
-  'durable workloads': /^migration\/src\/(replication\/gate|programs\/log\/)/,
-  'what runs in the thread of a program': /^migration\/src\/programs\/(shard\/|worker\/program\.ts)/,
+  'virtual machines': /^machines\//,
+  'durable workloads': /^(migration\/src\/replication\/keepers|base\/src\/durable\/|wasm\/src\/durable\/)/,
+  'what runs in the thread of a program': /^wasm\/src\/(shard\/|worker\/program\.ts)/,
   'transfers of file trees': /^amst\/src\/tree\/(send-tree|tree-directory)/,
   'the other commands': /^cli\/src\/(program\.ts|dashboard\/|commands\/(audit|backup|fleet|peers|specs|transfer|workloads)\/)/,
 }
@@ -56,7 +56,7 @@ test('an idle node loads nothing that only workloads, groups or other commands u
     if (name === undefined) continue
     const code = await readFile(path, 'utf8')
     // The bundler names each source in a comment.
-    for (const [, source] of code.matchAll(/^\/\/ (src\/\S+)$/gm)) loaded.push(`${folder}/${source}`)
+    for (const [, source] of code.matchAll(/^\/\/ ((?:\.\.\/base\/)?src\/\S+)$/gm)) loaded.push(join(folder ?? '', source ?? ''))
     if (/[\u{100}-\u{10ffff}]/u.test(code)) wide.push(`${folder}: ${basename(path)}`)
   }
   expect(loaded).toEqual(expect.arrayContaining(['dwcp/src/node/start-node.ts', 'cli/src/daemon/foreground.ts', '/valibot/dist/index.mjs']))

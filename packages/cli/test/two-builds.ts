@@ -139,7 +139,7 @@ export function testMovesBetweenBuilds({ ask, directoryOf, dwcp, folders, start 
     { timeout: 120_000 },
     async (from, to) => {
       const b = await start(to, 'b', ['node'])
-      const program = join(folders[from], 'packages', 'migration', 'dist', 'workloads', 'kv.wasm')
+      const program = join(folders[from], 'packages', from === 'today' ? 'wasm' : 'migration', 'dist', 'workloads', 'kv.wasm')
       const a = await start(from, 'a', ['run', program, '--id', 'store'])
       expect(await ask(to, a.address, 'first', 'one')).toBe('one')
       await dwcp(from, 'migrate', 'store', '--dir', directoryOf('a'), '--to', b.address, '--exceed-downtime')

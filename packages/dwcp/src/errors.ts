@@ -3,10 +3,11 @@ import type { AmstErrorCode, AmstFurtherErrorCode } from '@dwcp/amst'
 import type { AssErrorCode } from '@dwcp/ass'
 import type { HdeErrorCode } from '@dwcp/hde'
 import type { ItpErrorCode } from '@dwcp/itp'
-import type { DurableErrorCode, MigrationErrorCode, WasmErrorCode } from '@dwcp/migration'
-import type { MachineErrorCode } from '@dwcp/migration/qemu'
+import type { MachineErrorCode } from '@dwcp/machines'
+import type { MigrationErrorCode } from '@dwcp/migration'
 import type { PbaErrorCode } from '@dwcp/pba'
 import type { SecurityErrorCode } from '@dwcp/security'
+import type { DurableErrorCode, WasmErrorCode } from '@dwcp/wasm'
 
 /** What goes wrong with a node or a client; causes and remedies are in this package's README. */
 export type CoreErrorCode =

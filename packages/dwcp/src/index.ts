@@ -231,39 +231,8 @@ export type {
   MigrationRound,
   PrefetchOptions,
   PrefetchReport,
-  ProgramLine,
-  SliceInput,
-  WasmDriverOptions,
-  WasmErrorCode,
-  WasmRequestOptions,
-  WasmStats,
-  WasmWorkload,
-  WorkloadEnd,
-  WorkloadRequest,
 } from '@dwcp/migration'
-export type { LogShipping } from '@dwcp/migration/durable'
-export {
-  createPrecopyPolicy,
-  /** @deprecated Import it from `@dwcp/core/samples`. */
-  HashChainVerifier,
-  /** @deprecated Import it from `@dwcp/core/samples`. */
-  hashChain,
-  /** @deprecated Import it from `@dwcp/core/samples`. */
-  kv,
-  /** @deprecated Import it from `@dwcp/core/samples`. */
-  loadWorkload,
-  type MigrationPlan,
-  type ModuleTraits,
-  moduleTraits,
-  type PrecopyDecision,
-  type PrecopyPolicyOptions,
-  planMigrations,
-  type RoundMeasurements,
-  /** @deprecated Import it from `@dwcp/core/samples`. */
-  simulation,
-  /** @deprecated Import it from `@dwcp/core/samples`. */
-  workloadPath,
-} from '@dwcp/migration/host'
+export { createPrecopyPolicy, type PrecopyDecision, type PrecopyPolicyOptions, type RoundMeasurements } from '@dwcp/migration/host'
 export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type Authority,
@@ -332,6 +301,36 @@ export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type TrustOptions,
 } from '@dwcp/security'
+export type {
+  ProgramLine,
+  SliceInput,
+  WasmDriverOptions,
+  WasmErrorCode,
+  WasmRequestOptions,
+  WasmStats,
+  WasmWorkload,
+  WorkloadEnd,
+  WorkloadRequest,
+} from '@dwcp/wasm'
+export type { LogShipping } from '@dwcp/wasm/durable'
+export {
+  /** @deprecated Import it from `@dwcp/core/samples`. */
+  HashChainVerifier,
+  /** @deprecated Import it from `@dwcp/core/samples`. */
+  hashChain,
+  /** @deprecated Import it from `@dwcp/core/samples`. */
+  kv,
+  /** @deprecated Import it from `@dwcp/core/samples`. */
+  loadWorkload,
+  type MigrationPlan,
+  type ModuleTraits,
+  moduleTraits,
+  planMigrations,
+  /** @deprecated Import it from `@dwcp/core/samples`. */
+  simulation,
+  /** @deprecated Import it from `@dwcp/core/samples`. */
+  workloadPath,
+} from '@dwcp/wasm/host'
 export { type RenewOptions, renewCertificate } from './certificates/direct-renewal.js'
 export { type Joined, type JoinOptions, joinCluster } from './certificates/join-cluster.js'
 export type { MembershipTransport } from './certificates/membership-transport.js'

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { loadWorkload } from '@dwcp/migration'
+import { loadWorkload } from '@dwcp/wasm'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type DwcpNode, startNode } from '../src/index.ts'
 

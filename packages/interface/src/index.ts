@@ -123,9 +123,11 @@ export { type Logger, silentLogger } from './logger.js'
 export type { MachineOrder, MachineProvider, RentedMachine } from './machine-provider.js'
 export { type OlderMessages, olderMessages } from './older-messages.js'
 export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
-export type { BaselineImage, Lanes, LeftMemory, PagePipe, PageSink, PageSource, PipedPages } from './page-pipe.js'
+export type { BaselineImage, Lanes, LeftMemory, PagePipe, PageSink, PageSource, PipedPages, PipeRun } from './page-pipe.js'
+export type { Parser, RequestClient } from './questions.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'
+export type { CarriedRun, Copies, PeerPipe, ReceiveRun, ReplicatedWorkload, StateDisk } from './state-disk.js'
 export type { FileHash, RunSender, StoredBytes } from './stored-bytes.js'
 export {
   type Address,

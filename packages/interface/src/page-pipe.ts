@@ -62,3 +62,12 @@ export interface LeftMemory extends AsyncDisposable {
 export interface BaselineImage {
   close(): void
 }
+
+/** What announces a run of the pipe to the target of a migration. */
+export interface PipeRun {
+  readonly region: number
+  /** No page of the run lies beyond this length of its region. */
+  readonly lengthBytes: number
+  /** Whether pages are left out that the target's baseline has. */
+  readonly usesBaseline: boolean
+}

@@ -1,5 +1,21 @@
-import type { AddDiskOptions, LogRecord, PrimaryReplica, ReplicaStats, StoredWorkload } from '@dwcp/interface'
-import type { PeerPipe, ReceiveRun } from '../../migration/src/engine/peer-pipe.js'
+import type { AddDiskOptions, LogRecord, PrimaryReplica, ReplicaStats, StoredWorkload } from './durability.js'
+import type { PageSink, PageSource } from './page-pipe.js'
+import type { RunSender } from './stored-bytes.js'
+
+/** The sender's end of a pipe to another node. Disposing closes its lanes, and makes a run fail that is under way. */
+export interface PeerPipe extends RunSender, Disposable {
+  /** Sends one run, and says which of the first pages it has carried. */
+  send(source: PageSource, options: { readonly pages: Uint32Array }): Promise<CarriedRun>
+}
+
+/** Receives the next run of a pipe. `sinkFor` is told how many threads will write at the same time. */
+export type ReceiveRun = (sinkFor: (threads: number) => PageSink | Promise<PageSink>) => Promise<CarriedRun>
+
+/** The numbers of the pages that one run has carried, and the hash of each. */
+export interface CarriedRun {
+  readonly pages: Uint32Array
+  readonly hashes: Uint8Array
+}
 
 /**
  * Keeps one workload, on this node or on another one. The owner has at most one `append` and one `checkpoint` in progress. An `append`

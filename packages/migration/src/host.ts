@@ -1,17 +1,6 @@
-/** The part that a running node needs. It leaves out the code that runs programs, which only their worker threads load. */
+/** The part that a running node needs. */
 
-export { lookUpPermitted } from '../../base/src/host/permitted-addresses.js'
-export { loadWorkload, workloadPath } from '../../wasm/src/driver/bundled-programs.js'
-export { createWasmDriver, type WasmRunOptions } from '../../wasm/src/driver/wasm-driver.js'
-export type { WasmDriverOptions } from '../../wasm/src/driver/wasm-options.js'
-export type { WasmWorkload } from '../../wasm/src/driver/wasm-workload.js'
-export { type MigrationPlan, planMigrations } from '../../wasm/src/module/class-migrations.js'
-export { customSection, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '../../wasm/src/module/class-module.js'
-export { HashChainVerifier, hashChain } from '../../wasm/src/samples/hash-chain.js'
-export { kv } from '../../wasm/src/samples/kv.js'
-export { simulation } from '../../wasm/src/samples/simulation.js'
-export { laneName } from '../../wasm/src/worker/lanes.js'
-export type { WasmStats } from '../../wasm/src/worker/worker-protocol.js'
+export { createWasmDriver, HashChainVerifier, kv, laneName, loadWorkload, simulation } from '@dwcp/wasm/host'
 export type { Arrival } from './engine/incoming-migrations.js'
 export { checkMigrateOptions, resolveLimits } from './engine/migration-arguments.js'
 export type { MigrationPhase, MigrationProgress } from './engine/migration-report.js'

@@ -13,18 +13,7 @@ const output = join(root, 'dist', 'wasm-worker.js')
 // Each workload loads the worker anew, and the files of this package would take a fifth of that time.
 const INLINED = '@msgpack/msgpack'
 
-if (
-  !upToDate(
-    [
-      fileURLToPath(import.meta.url),
-      join(root, 'package.json'),
-      join(root, 'src/programs'),
-      join(root, 'src/engine/pages'),
-      join(root, '../base/src'),
-    ],
-    [output],
-  )
-) {
+if (!upToDate([fileURLToPath(import.meta.url), join(root, 'package.json'), join(root, 'src'), join(root, '../base/src')], [output])) {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-worker-'))
   await build({
     config: false,
@@ -32,7 +21,7 @@ if (
     external: Object.keys(dependencies).map((name) => new RegExp(`^${name}(/|$)`)),
     noExternal: [INLINED],
     banner: { js: `/*! ${INLINED}\n${readFileSync(join(root, 'node_modules', INLINED, 'LICENSE'), 'utf8')}*/` },
-    entry: { 'wasm-worker': join(root, 'src/programs/worker/worker.ts') },
+    entry: { 'wasm-worker': join(root, 'src/worker/worker.ts') },
     format: ['esm'],
     outDir: folder,
     dts: false,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { WORKLOAD_ERROR_CODES, wasmError } from './errors.js'
 
 test('the README tells cause and remedy of every code, and which can be tried again', async () => {
-  const readme = await readFile(new URL('../../migration/README.md', import.meta.url), 'utf8')
+  const readme = await readFile(new URL('../README.md', import.meta.url), 'utf8')
   for (const code of WORKLOAD_ERROR_CODES) {
     const row = readme.split('\n').find((line) => line.startsWith(`| \`${code}\``))
     expect(

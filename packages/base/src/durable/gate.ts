@@ -1,5 +1,5 @@
-import { invariant } from '@dwcp/base'
 import type { OutputGate } from '@dwcp/interface'
+import { invariant } from '../invariant.js'
 
 /**
  * Holds back the answers of a program and the frames of a machine, until each required disk has synced what led to them. That is also

@@ -1,6 +1,6 @@
-import { FAILOVER_AFTER_MS } from '@dwcp/base'
 import type { DurableSettings } from '@dwcp/interface'
 import * as v from 'valibot'
+import { FAILOVER_AFTER_MS } from '../failover-limits.js'
 import { Count } from '../moves/parser.js'
 
 export const Positive: v.GenericSchema<number> = v.pipe(v.number(), v.finite(), v.gtValue(0))

@@ -1,8 +1,5 @@
-import type { Digest } from '@dwcp/interface'
+import type { Digest, Parser } from '@dwcp/interface'
 import * as v from 'valibot'
-
-/** Returns undefined if the value is not in the format of this version. */
-export type Parser<T> = (value: unknown) => T | undefined
 
 export function parserOf<T>(schema: v.GenericSchema<T>): Parser<T> {
   return (value) => {

@@ -1,17 +1,12 @@
 // The frame of the state stream that announces a run of the pipe: docs/wire/pipe.md.
-import { ByteReader, ByteWriter } from '@dwcp/base'
-import { DwcpError } from '@dwcp/interface'
-
-export interface PipeRun {
-  readonly region: number
-  /** No page of the run lies beyond this length of its region. */
-  readonly lengthBytes: number
-  /** Whether pages are left out that the target's baseline has. */
-  readonly usesBaseline: boolean
-}
+import { DwcpError, type PipeRun } from '@dwcp/interface'
+import { ByteReader } from '../byte-reader.js'
+import { ByteWriter } from '../byte-writer.js'
 
 /** The extension by which a target says that it waits for lanes. */
 export const PIPE_EXTENSION = 'pipe'
+/** The extension by which a target says that it will run a machine on the disks of its replica. */
+export const REPLICA_EXTENSION = 'replica'
 export const PIPE_PAGE_BYTES = 4096
 /** A frame of a codec begins with its version, which is far below this. */
 const MARK = 0x50

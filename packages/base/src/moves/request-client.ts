@@ -1,18 +1,19 @@
-import { LinkedAbort, messageOf, sleep } from '@dwcp/base'
-import { type Clock, DwcpError, decodeBounded, isDwcpError, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
+import {
+  type Clock,
+  DwcpError,
+  decodeBounded,
+  isDwcpError,
+  type MessageTransport,
+  type NodeId,
+  type Principal,
+  type RequestClient,
+} from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
+import { LinkedAbort } from '../abort.js'
+import { messageOf } from '../error-text.js'
+import { sleep } from '../sleep.js'
 import { parserOf, Reason } from './parser.js'
-
-/**
- * Questions and answers over a transport that delivers each message at most once. A question is sent again until it is answered. The
- * responder answers it once and repeats that answer while it remembers it; after that it works the answer out again, so the same
- * question must get the same answer.
- */
-export interface RequestClient<Question = unknown> extends Disposable {
-  /** Rejects with `ERR_MIGRATION_UNANSWERED` (retryable) after `timeoutMs`, or with `signal.reason`. */
-  request(to: NodeId, question: Question, options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<unknown>
-}
 
 export interface RequestClientOptions {
   readonly transport: MessageTransport

@@ -1,6 +1,10 @@
 import { DwcpError } from '@dwcp/interface'
 
 const LENGTH_BYTES = 4
+/** The longest frame of a move, unless an option says otherwise. */
+export const MAX_FRAME_BYTES: number = 16 * 1024 * 1024
+
+export const protocolError = (reason: string): DwcpError => new DwcpError('ERR_MIGRATION_PROTOCOL', reason)
 
 /** The header of a frame in the state stream: its length (u32). It is a buffer of its own, so that the frame is not copied. */
 export function frameHeader(frame: Uint8Array): Uint8Array {
@@ -39,8 +43,7 @@ export async function* readFrames(
         if (headerFilled < LENGTH_BYTES) break
       }
       const length = new DataView(header.buffer).getUint32(0)
-      if (length > limitBytes)
-        throw new DwcpError('ERR_MIGRATION_PROTOCOL', `a frame of ${length} bytes is over the limit of ${limitBytes}`)
+      if (length > limitBytes) throw protocolError(`a frame of ${length} bytes is over the limit of ${limitBytes}`)
       const left = length - frameFilled
       if (frame === undefined && piece.length - at >= length) {
         // A frame that is complete in one piece is passed on without a copy.
@@ -62,5 +65,5 @@ export async function* readFrames(
       limitBytes = maxFrameBytes
     }
   }
-  if (headerFilled > 0) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'the state stream ended inside a frame')
+  if (headerFilled > 0) throw protocolError('the state stream ended inside a frame')
 }

@@ -81,11 +81,11 @@ test('no command writes past the output', () => {
     'commands/delta/delta.ts',
     'commands/group/kv-command.ts',
     'commands/machines/console.ts',
-    'commands/workloads/client-commands.ts',
-    'commands/workloads/objects-command.ts',
-    'terminal/output.ts',
     'commands/settings/env-commands.ts',
     'commands/telemetry/telemetry-command.ts',
     'commands/transfer/ssh/agent.ts',
+    'commands/workloads/client-commands.ts',
+    'commands/workloads/objects-command.ts',
+    'terminal/output.ts',
   ])
 })

@@ -1,7 +1,7 @@
 // The backup of a workload whose driver an application has added begins with its settings, since the node that writes it may lack the driver.
 
+import { durableSettings } from '@dwcp/base/durable'
 import { type DurableSettings, DwcpError, type StoredBytes, type WorkloadSpec } from '@dwcp/interface'
-import { durableSettings } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { isBuiltIn } from '../kinds/kind-names.js'
 import { splitHead, withHead } from '../stream-head.js'

@@ -1,5 +1,4 @@
-import { DwcpError, type ReplicaStore, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
-import type { StateDisk } from '@dwcp/migration/durable'
+import { DwcpError, type ReplicaStore, type StateDisk, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
 import { kindInWords } from '../kinds/kind-names.js'
 import { splitHead, withHead } from '../stream-head.js'
 import type { ReportedProblem } from '../workloads/health-types.js'

@@ -22,5 +22,5 @@ export {
   type QemuDriverOptions,
   readOffer,
   type SecretsOf,
-} from '@dwcp/migration/qemu'
+} from '@dwcp/machines'
 export { uploadImage } from '../kinds/image-upgrade.js'

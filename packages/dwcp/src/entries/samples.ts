@@ -1,2 +1,2 @@
-export type { BundledWorkload, HashChainStatus } from '@dwcp/migration'
-export { HashChainVerifier, hashChain, kv, loadWorkload, simulation, workloadPath } from '@dwcp/migration/host'
+export type { BundledWorkload, HashChainStatus } from '@dwcp/wasm'
+export { HashChainVerifier, hashChain, kv, loadWorkload, simulation, workloadPath } from '@dwcp/wasm/host'

@@ -1,5 +1,5 @@
 import type { WorkloadId } from '@dwcp/interface'
-import type { LogShipping } from '@dwcp/migration/durable'
+import type { LogShipping } from '@dwcp/wasm/durable'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { EffectUse } from '../workloads/owned-programs.js'
 import type { CheckpointReport } from './backup-types.js'

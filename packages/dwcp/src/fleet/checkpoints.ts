@@ -78,7 +78,9 @@ export class Checkpoints implements Disposable {
     const ticket = randomUUID()
     const name = randomUUID()
     const piped = isForFile ? await import('@dwcp/migration/durable') : undefined
-    const write = piped && archive ? (await import('@dwcp/migration/qemu')).writeReceivedArchive : piped?.writeReceivedCheckpoint
+    const write =
+      piped &&
+      (archive ? (await import('@dwcp/machines')).writeReceivedArchive : (await import('@dwcp/wasm/durable')).writeReceivedCheckpoint)
     const lanes = piped?.hasFileHashes() ? new piped.CopyLanes(transport, owner, name) : undefined
     let taking: Promise<void> | undefined
     this.#awaited.set(`${ticket} ${owner}`, (bytes) => (taking = sink(bytes)))

@@ -1,6 +1,6 @@
 import { whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type NodeId } from '@dwcp/interface'
-import type { WasmDriverOptions } from '@dwcp/migration'
+import type { WasmDriverOptions } from '@dwcp/wasm'
 import { MACHINE_KIND, PROGRAM_KIND } from './kind-names.js'
 
 /** The options that say which kinds of workloads a node runs. */

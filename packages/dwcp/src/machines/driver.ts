@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver } from '@dwcp/interface'
-import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/migration/qemu'
+import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/machines'
 import type { KindOptions } from '../kinds/kinds.js'
 import type { Rulebook } from '../rulebook.js'
 
@@ -25,7 +25,7 @@ export async function openMachineDriver(
   requireLinux('virtual machines')
   if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new RangeError(`machines is ${definitions}, which is no folder: give the one that has definitions such as db.json`)
-  const { createQemuDriver } = await import('@dwcp/migration/qemu')
+  const { createQemuDriver } = await import('@dwcp/machines')
   return createQemuDriver({
     definitions,
     directory: join(dataDirectory, 'machines'),
@@ -43,7 +43,7 @@ export async function openMachineDriver(
 
 export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {
   requireLinux('the domains of libvirt')
-  return new (await import('@dwcp/migration/qemu')).LibvirtRelay(options)
+  return new (await import('@dwcp/machines')).LibvirtRelay(options)
 }
 
 function requireLinux(what: string): void {

@@ -3,13 +3,13 @@ import type { Kv, KvEntry } from '@dwcp/acp'
 import type { SystemState } from '@dwcp/ass'
 import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type DurableSettings, DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
-import type { CheckpointSummary } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { asAdministrator } from '../certificates/group-members.js'
 import type { BackupAccess, CheckpointReport } from '../extensions/backup-types.js'
 import { RETRY_MS } from '../limits.js'
 import { machineBackups } from '../machines/backups.js'
 import type { Original } from '../programs/calls/effect-runner.js'
+import { type CheckpointSummary, inspectCheckpoint, sha256OfFile } from '../programs/checkpoint-files.js'
 import type { Secrets } from '../programs/settings/secrets.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -56,8 +56,8 @@ export function backupAccess(
     },
     prepareForPrograms: async (signal) =>
       void (await Promise.allSettled([durable.open(), context.group?.ownership.prepareDurable?.(signal)])),
-    sha256OfFile: async (descriptor, signal) => (await import('@dwcp/migration/durable')).sha256OfFile(descriptor, signal),
-    inspect: async (checkpoint) => reportOf(await (await import('@dwcp/migration/durable')).inspectCheckpoint(checkpoint)),
+    sha256OfFile,
+    inspect: async (checkpoint) => reportOf(await inspectCheckpoint(checkpoint)),
     async inspectOfKind(kind, checkpoint) {
       const { rest, settings } = await (await import('../durable/backup-head.js')).readBackupHead(kind, checkpoint)
       for await (const _ of rest) continue

@@ -1,6 +1,5 @@
 import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
-import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
 import { defaultReplicas, settingsFor, withStoredNames } from '../durable/settings.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
@@ -10,6 +9,7 @@ import type { Launch } from '../fleet/launches.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
 import { bytesOf, digestOf } from '../kinds/image.js'
 import { RETRY_MS } from '../limits.js'
+import { sourceOfProgram } from '../programs/driver.js'
 import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
@@ -140,7 +140,7 @@ async function requireProgram({ image, workload }: Launch, owner: NodeId, progra
 /** A class stays the same program when another version of DWCP builds it. @param program - As `programDigest` gives it. */
 async function isProgram(image: WorkloadImage, program: string, signal: AbortSignal): Promise<boolean> {
   const [, source] = program.split(';source=')
-  if (source !== undefined) return moduleTraits(await bytesOf(image)).source === source
+  if (source !== undefined) return sourceOfProgram(await bytesOf(image)) === source
   return program.split(';')[0] === `sha-256:${await digestOf(image, signal)}`
 }
 

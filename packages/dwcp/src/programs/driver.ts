@@ -1,6 +1,6 @@
 import { checkNumber } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type WorkloadSpec } from '@dwcp/interface'
-import { createWasmDriver, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/migration/host'
+import { createWasmDriver, moduleTraits, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/wasm/host'
 import { bytesOf } from '../kinds/image.js'
 import { PROGRAM_KIND } from '../kinds/kind-names.js'
 
@@ -38,3 +38,6 @@ export async function programOf({ id, image, seed }: WorkloadSpec, options: Wasm
   checkNumber('seed', seed)
   return { id, module, seed }
 }
+
+/** Returns the hash of the user's code, if the module was built from a class. */
+export const sourceOfProgram = (module: Uint8Array): string | undefined => moduleTraits(module).source

@@ -1,5 +1,5 @@
 import type { Logger, WorkloadId } from '@dwcp/interface'
-import type { WasmDriverOptions } from '@dwcp/migration'
+import type { WasmDriverOptions } from '@dwcp/wasm'
 
 /** What a node adds to the drivers of programs, to give them their env and take their logs. */
 export interface ProgramHooks extends WasmDriverOptions {

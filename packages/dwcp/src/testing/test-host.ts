@@ -2,7 +2,6 @@
 import timers from 'node:timers/promises'
 import { disposable, SharedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
-import { findChangedVariables, type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/migration'
 import {
   decodeEffects,
   decodeLogLine,
@@ -12,6 +11,7 @@ import {
   encodeError,
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
+import { findChangedVariables, type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/wasm'
 import { Downloads } from '../programs/calls/downloads.js'
 import { FieldWarnings, withObject } from '../programs/calls/field-warnings.js'
 import { Engine, type Outcome, type Ticketed } from './engine.js'

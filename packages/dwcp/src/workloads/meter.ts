@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { CLOCK_TOLERANCE_MS, withoutUndefined } from '@dwcp/base'
-import type { WasmStats } from '@dwcp/migration'
+import type { WasmStats } from '@dwcp/wasm'
 import type { CallCounts, FigurePoint, WorkloadFigures } from './figure-types.js'
 
 export const POINT_MS = 5000

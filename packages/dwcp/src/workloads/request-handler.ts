@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel'
 import { messageOf } from '@dwcp/base'
 import { isDwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
-import { laneName } from '@dwcp/migration/host'
+import { laneName } from '@dwcp/wasm/host'
 import { namedLaneOwner } from './batch-messages.js'
 import { MAX_PAYLOAD_BYTES } from './batch-stream.js'
 import type { Call, Calls, Outcome, Refusal, RequestLabels } from './batch-types.js'

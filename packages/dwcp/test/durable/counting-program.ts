@@ -1,5 +1,5 @@
 // A program that counts its requests and answers with the count. The length of a request says what it does after that.
-import type { WasmWorkload } from '@dwcp/migration'
+import type { WasmWorkload } from '@dwcp/wasm'
 
 export const COUNT = 1
 export const TRAP = 2

@@ -1,6 +1,8 @@
 // Earlier versions wrote the record of a request before its slice had run, so their logs can end with a slice whose outcome they lack.
-import type { DurableStore, DurableWorkload, LogRecord } from '@dwcp/migration/durable'
+
+import type { LogRecord } from '@dwcp/migration/durable'
 import { shareOf } from '@dwcp/sim'
+import type { DurableStore, DurableWorkload } from '@dwcp/wasm/durable'
 import { expect, onTestFinished, test } from 'vitest'
 import { ask, COUNT, counting, RECURSE, SPIN, TRAP } from './counting-program.ts'
 import { MOVED, openStore, run, started } from './store-lab.ts'

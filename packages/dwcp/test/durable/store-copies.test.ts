@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
-import type { StateChunk } from '@dwcp/interface'
-import { createWasmDriver, kv } from '@dwcp/migration'
-import { type DurableStore, type DurableTarget, type DurableWorkload, type StateDisk, settingsOf } from '@dwcp/migration/durable'
+import type { StateChunk, StateDisk } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
+import { createWasmDriver, kv } from '@dwcp/wasm'
+import { type DurableStore, type DurableTarget, type DurableWorkload, settingsOf } from '@dwcp/wasm/durable'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Counter, KV, MOVED, NEXT_KV, openStore, putLarge, run, started } from './store-lab.ts'
 

@@ -1,5 +1,5 @@
 import { silentLogger } from '@dwcp/interface'
-import type { DurableWorkload } from '@dwcp/migration/durable'
+import type { DurableWorkload } from '@dwcp/wasm/durable'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { FAIL_TO_LEAVE, holding } from './holding-program.ts'
 import { MOVED, openStore, reached, run, started } from './store-lab.ts'

@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openWal, type WalOptions } from '@dwcp/acp'
 import { syncDirectory, writeAll } from '@dwcp/base'
-import { kv, loadWorkload, type WasmDriverOptions } from '@dwcp/migration'
-import { type DurableSettings, type DurableStore, type DurableWorkload, openDurableStore } from '@dwcp/migration/durable'
+import type { DurableSettings } from '@dwcp/migration/durable'
+import { kv, loadWorkload, type WasmDriverOptions } from '@dwcp/wasm'
+import { type DurableStore, type DurableWorkload, openDurableStore } from '@dwcp/wasm/durable'
 import { expect, onTestFinished } from 'vitest'
 
 type Disk = NonNullable<WalOptions['disk']>

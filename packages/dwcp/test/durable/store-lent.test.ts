@@ -1,5 +1,5 @@
 // A checkpoint may come in pieces that all use one buffer, as the files of a backup do.
-import type { DurableWorkload } from '@dwcp/migration/durable'
+import type { DurableWorkload } from '@dwcp/wasm/durable'
 import { expect, test } from 'vitest'
 import { Counter, KV, newDirectory, openStore, run, started } from './store-lab.ts'
 

@@ -1,4 +1,4 @@
-import { kv } from '@dwcp/migration'
+import { kv } from '@dwcp/wasm'
 import { expect, test } from 'vitest'
 import { Counter, MOVED, openStore, run, started } from './store-lab.ts'
 

@@ -1,8 +1,8 @@
 // A thread serves one workload after the other, and they may belong to different tenants.
 
 import { Worker } from 'node:worker_threads'
-import { kv } from '@dwcp/migration'
-import { inspectCheckpoint } from '@dwcp/migration/durable'
+import { kv } from '@dwcp/wasm'
+import { inspectCheckpoint } from '@dwcp/wasm/durable'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ask, COUNT, counting, SPIN, TRAP } from './counting-program.ts'
 import { Counter, KV, openStore, putLarge, reached, run, started } from './store-lab.ts'

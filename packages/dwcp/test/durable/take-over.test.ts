@@ -1,8 +1,8 @@
 // Three members in processes of their own. Each client raises its number by compare-and-swap, so a lost or repeated answer shows at once.
 
 import { setTimeout as wait } from 'node:timers/promises'
-import { kv } from '@dwcp/migration'
 import { unlessEnded } from '@dwcp/sim/process'
+import { kv } from '@dwcp/wasm'
 import { expect, onTestFinished, test } from 'vitest'
 import { connectClient } from '../../src/index.ts'
 import { NodeFleet } from '../node-fleet.ts'

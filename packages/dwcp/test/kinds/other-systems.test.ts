@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { inspectHost } from '@dwcp/migration/qemu'
+import { inspectHost } from '@dwcp/machines'
 import { expect, onTestFinished, test } from 'vitest'
 import { startNode } from '../../src/index.ts'
 

@@ -1,7 +1,7 @@
 // Nodes and hosts are cut short at the steps of an order, and the next process goes on. The guest hears its power button.
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createQemuDriver } from '@dwcp/migration/qemu'
+import { createQemuDriver } from '@dwcp/machines'
 import { politeArgs, politeFirmware } from '@dwcp/sim'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { killHost, openTrio, SOON, whole } from './kept-sites.ts'

@@ -1,7 +1,7 @@
 // What a node does so that a class gives out no random value twice, and keeps the hashes that it has stored.
 import { Readable } from 'node:stream'
-import type { DurableWorkload } from '@dwcp/migration/durable'
 import { decodeResult, encodeCall } from '@dwcp/program/wire'
+import type { DurableWorkload } from '@dwcp/wasm/durable'
 import { describe, expect, test } from 'vitest'
 import { openStore, run, started } from '../durable/store-lab.ts'
 import { buildSource } from './exports.ts'

@@ -1,8 +1,8 @@
 // DWCP_FULL_SHARD_STEPS is the number of random steps at the limit. DWCP_SEED draws the same steps again.
 import { randomBytes } from 'node:crypto'
-import type { DurableWorkload } from '@dwcp/migration/durable'
 import { decodePiece, decodeResult, encodeBodyRead, encodeCall, encodeEnv, encodeHttpRequest, streamOf } from '@dwcp/program/wire'
 import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
+import type { DurableWorkload } from '@dwcp/wasm/durable'
 import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 import { MOVED, openStore, run, started } from '../durable/store-lab.ts'

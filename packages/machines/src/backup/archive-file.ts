@@ -1,10 +1,9 @@
 // Writes the archive of a machine to a file, with pipes for its pages. They come from this host or from another node.
 import { open } from 'node:fs/promises'
 import { ByteWriter, writeAll } from '@dwcp/base'
-import { fileRefusal, frameHeader, readFrames } from '@dwcp/base/moves'
-import type { PageSink, PageSource, RunSender } from '@dwcp/interface'
+import { announcedRuns, fileRefusal, frameHeader, readFrames } from '@dwcp/base/moves'
+import type { PageSink, PageSource, ReceiveRun, RunSender } from '@dwcp/interface'
 import { copyRuns, createFileHash, recordSink } from '@dwcp/native-rdma/pipe'
-import { announcedRuns, type ReceiveRun } from '../../../migration/src/engine/peer-pipe.js'
 import { diskRefusal } from '../qemu/stream/nbd-client.js'
 import { invalid } from './archive-input.js'
 

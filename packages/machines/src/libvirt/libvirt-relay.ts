@@ -5,7 +5,7 @@ import { chmod, rm } from 'node:fs/promises'
 import { createServer, type Socket } from 'node:net'
 import { resolve } from 'node:path'
 import { checkFunction, checkObject, checkSignal, checkString, LinkedAbort, messageOf, onAbort, unlessAborted } from '@dwcp/base'
-import { closedError, createRequestClient, type RequestClient, readFrames } from '@dwcp/base/moves'
+import { closedError, createRequestClient, MAX_FRAME_BYTES, readFrames } from '@dwcp/base/moves'
 import {
   type Clock,
   type Digest,
@@ -16,10 +16,10 @@ import {
   type MessageTransport,
   type NodeId,
   type Principal,
+  type RequestClient,
   type StateCodec,
   systemClock,
 } from '@dwcp/interface'
-import { MIGRATION_LIMITS } from '../../../migration/src/engine/migration-context.js'
 import { receiveMemory, sendMemory } from './memory-stream.js'
 import {
   baselineName,
@@ -199,7 +199,7 @@ export class LibvirtRelay implements Disposable {
     const from = principal.nodeId
     const { admit, codec, transport } = this.#options
     const { signal } = this.#closing
-    const frames = readFrames(stream, MIGRATION_LIMITS.maxFrameBytes, MAX_HEADER_BYTES)
+    const frames = readFrames(stream, MAX_FRAME_BYTES, MAX_HEADER_BYTES)
     const first = await frames.next()
     const header = first.done ? undefined : parseHeader(first.value)
     if (header === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'this version does not know the header of this stream')

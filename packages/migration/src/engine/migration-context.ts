@@ -1,5 +1,15 @@
-import type { RequestClient } from '@dwcp/base/moves'
-import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
+import { MAX_FRAME_BYTES } from '@dwcp/base/moves'
+import type {
+  Clock,
+  Logger,
+  MessageTransport,
+  NodeId,
+  Ownership,
+  RateAdvisor,
+  RequestClient,
+  StateCodec,
+  WorkloadDriver,
+} from '@dwcp/interface'
 import type { LeftBaselines } from './left-baselines.js'
 import type { MigrationQuestion } from './migration-messages.js'
 import type { AwaitedReplies } from './replies.js'
@@ -76,6 +86,6 @@ export const MIGRATION_LIMITS: Required<MigrationLimits> = {
   maxStandbys: 64,
   standbyMs: 600_000,
   standbySpareBytes: 128 * 1024 * 1024,
-  maxFrameBytes: 16 * 1024 * 1024,
+  maxFrameBytes: MAX_FRAME_BYTES,
   queueBytes: 2 * 1024 * 1024,
 }

@@ -1,4 +1,4 @@
-import { PIPE_EXTENSION } from '@dwcp/base/moves'
+import { PIPE_EXTENSION, REPLICA_EXTENSION } from '@dwcp/base/moves'
 import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
 import { isDurable } from './migration-messages.js'
@@ -12,8 +12,6 @@ interface WantedLanes {
   readonly migration: string
 }
 
-/** The extension by which a target says that it will run a machine on the disks of its replica. */
-export const REPLICA_EXTENSION = 'replica'
 /** The session carries a smaller workload in less time than lanes take to open. */
 const LEAST_BYTES = 8 << 20
 /** One lane packs enough for this rate. Further ones would keep the queue of a slow link full, in which the guest's answers wait too. */

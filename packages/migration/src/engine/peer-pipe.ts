@@ -1,15 +1,6 @@
 import { availableParallelism } from 'node:os'
-import type { Lanes, Logger, MessageTransport, NodeId, PageSink, PageSource, RunSender, TrafficClass } from '@dwcp/interface'
-import { openPipe, type Pipe, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
-
-/** The sender's end of a pipe to another node. Disposing closes its lanes, and makes a run fail that is under way. */
-export interface PeerPipe extends Pick<Pipe, 'send'>, Disposable {
-  /** How many threads call a source at the same time. */
-  readonly threads: number
-}
-
-/** Receives the next run of a pipe. `sinkFor` is told how many threads will write at the same time. */
-export type ReceiveRun = (sinkFor: (threads: number) => PageSink | Promise<PageSink>) => Promise<RunResult>
+import type { Lanes, Logger, MessageTransport, NodeId, PeerPipe, TrafficClass } from '@dwcp/interface'
+import { openPipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 
 interface PeerPipeContext {
   readonly transport: MessageTransport
@@ -60,17 +51,5 @@ export async function openPeerPipe(
     const { level, workload } = options
     context.logger[level]({ workload, to, error }, 'no lanes could be opened; the pages go through the session, which is slower')
     return undefined
-  }
-}
-
-/** Sends all of these pages, and yields `announcement` before each run. The peer must get it while the run waits. */
-export async function* announcedRuns(
-  pipe: RunSender,
-  { pages, source }: { readonly source: PageSource; readonly pages: Uint32Array },
-  announcement: readonly Uint8Array[],
-): AsyncGenerator<Uint8Array> {
-  for (let left = pages; left.length > 0;) {
-    yield* announcement
-    left = left.subarray((await pipe.send(source, { pages: left })).pages.length)
   }
 }

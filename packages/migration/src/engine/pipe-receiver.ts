@@ -1,11 +1,12 @@
 import { onAbort, unlessAborted } from '@dwcp/base'
-import { PIPE_PAGE_BYTES, type PipeRun } from '@dwcp/base/moves'
+import { PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import {
   type BaselineImage,
   DwcpError,
   type Lanes,
   type NodeId,
   type PipedPages,
+  type PipeRun,
   type WorkloadManifest,
   type WorkloadTarget,
 } from '@dwcp/interface'

@@ -2,8 +2,16 @@
 
 import { AsyncQueue, LinkedAbort, onAbort, untilAborted } from '@dwcp/base'
 import { frameHeader, readFrames } from '@dwcp/base/moves'
-import type { Clock, MessageTransport } from '@dwcp/interface'
-import { DwcpError, type ExportTarget, type IncomingObject, type NodeId, type Workload, type WorkloadTarget } from '@dwcp/interface'
+import {
+  type Clock,
+  DwcpError,
+  type ExportTarget,
+  type IncomingObject,
+  type MessageTransport,
+  type NodeId,
+  type Workload,
+  type WorkloadTarget,
+} from '@dwcp/interface'
 import { streamHeader } from './migration-messages.js'
 
 interface ReplyContext {

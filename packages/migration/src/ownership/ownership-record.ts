@@ -1,5 +1,5 @@
-import { Count, Name, type Parser, parserOf, Reason } from '@dwcp/base/moves'
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { Count, Name, parserOf, Reason } from '@dwcp/base/moves'
+import type { NodeId, Parser, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 
 /**

@@ -1,6 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import type { RequestClient } from '@dwcp/base/moves'
-import { DwcpError, type Grant, type Logger, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type Grant, type Logger, type NodeId, type RequestClient, type WorkloadId } from '@dwcp/interface'
 import type { KnownRecords } from './known-records.js'
 import { type Attempt, carriedFields, type OwnershipAnswer, type OwnershipQuestion, parseAnswer } from './ownership-record.js'
 import { grantOf, type Held, type Moved, type Offered, requireHeld, wrongEpoch } from './workload-grant.js'

@@ -1,7 +1,6 @@
-import type { Lanes, MessageTransport, NodeId } from '@dwcp/interface'
+import { protocolError } from '@dwcp/base/moves'
+import type { Lanes, MessageTransport, NodeId, ReceiveRun } from '@dwcp/interface'
 import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
-import type { ReceiveRun } from '../engine/peer-pipe.js'
-import { protocolError } from './messages.js'
 
 /** The name of the lanes of a link. Only its owner knows the token. */
 export const lanesOf = (token: number): string => `keeper ${token}`

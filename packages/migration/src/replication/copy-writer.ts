@@ -1,9 +1,10 @@
 import { randomInt } from 'node:crypto'
 import { invariant, messageOf, untilAborted } from '@dwcp/base'
+import { protocolError } from '@dwcp/base/moves'
 import type { NodeId } from '@dwcp/interface'
 import type { KeepersContext } from './context.js'
 import { CopyLanes, lanesOf } from './copy-lanes.js'
-import { type Body, isHeartbeat, type LinkId, type Message, post, protocolError } from './messages.js'
+import { type Body, isHeartbeat, type LinkId, type Message, post } from './messages.js'
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
 

@@ -1,9 +1,9 @@
 import { checkFields, checkFunction, GRACE_MS, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
-import { readFrames } from '@dwcp/base/moves'
+import { protocolError, readFrames } from '@dwcp/base/moves'
 import type { Grant, IncomingObject, NodeId, ReplicatedWorkload, WorkloadId } from '@dwcp/interface'
 import type { KeepersContext, KeepersOptions } from './context.js'
 import { Heartbeats } from './heartbeats.js'
-import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
+import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message } from './messages.js'
 import { type KeepersStatus, Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
 

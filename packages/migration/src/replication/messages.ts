@@ -1,7 +1,8 @@
 // The messages between the owner of a durable workload and its keepers: docs/wire/keepers.md.
+
 import { ByteReader, ByteWriter, TIMER_MS_MAX } from '@dwcp/base'
-import type { DiskContent, LogRecord } from '@dwcp/interface'
-import { DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { protocolError } from '@dwcp/base/moves'
+import type { DiskContent, LogRecord, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 
 /** Names one attempt of an owner to write to a keeper. Messages that belong to none have link 0. */
 export interface LinkId {
@@ -59,8 +60,6 @@ const KINDS = [
   'rest',
   'resting',
 ] as const
-
-export const protocolError = (reason: string): DwcpError => new DwcpError('ERR_MIGRATION_PROTOCOL', reason)
 
 /** A `rest` stands for a heartbeat, and asks that it be the last. */
 export const isHeartbeat = ({ kind }: Message): boolean => kind === 'heartbeat' || kind === 'rest'

@@ -1,12 +1,12 @@
 import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS, sleep, unlessAborted, untilAnswered } from '@dwcp/base'
-import type { StoredWorkload } from '@dwcp/interface'
-import { encodeEnding, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { protocolError } from '@dwcp/base/moves'
+import { encodeEnding, type Grant, type NodeId, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
 import { awaitComparison } from './await-comparison.js'
 import { type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
 import { isLeftOver } from './left-over.js'
-import { isHeartbeat, type Message, post, protocolError } from './messages.js'
+import { isHeartbeat, type Message, post } from './messages.js'
 import { OwnerWatch } from './owner-watch.js'
 
 const FIRST_RETRY_MS = 2_000

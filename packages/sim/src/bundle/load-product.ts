@@ -33,9 +33,11 @@ const CACHE = join(THIS_CHECKOUT, 'node_modules', '.cache', 'dwcp-sim')
 const INSTALLED = '/opt/dwcp/'
 /** The files beside the code that the product reads. */
 const INSTALLED_FILES = /^packages\/[\w-]+\/(package\.json|dist\/wasm-worker\.js|dist\/workloads\/[\w-]+\.wasm)$/
-const ENTRIES = `simulated.entries = {
+/** In 3.4.0, the driver of programs is a part of `@dwcp/migration`. */
+const isSplit = (root: string): boolean => existsSync(join(root, 'packages', 'wasm', 'package.json'))
+const entriesOf = (root: string): string => `simulated.entries = {
   dwcp: () => import('./src/main.ts'),
-  'wasm-worker.js': () => import('../migration/src/programs/worker/worker.ts'),
+  'wasm-worker.js': () => import('../${isSplit(root) ? 'wasm/src' : 'migration/src/programs'}/worker/worker.ts'),
   core: () => import('@dwcp/core'),
   samples: () => import('@dwcp/core/samples'),
 }`
@@ -88,12 +90,13 @@ export async function loadProduct({ root = THIS_CHECKOUT, edits = [], isShared =
     keep(`${file}on`, JSON.stringify({ inputs, stamp: stampOf(inputs) }))
   }
   const program: Program = runInThisContext(readFileSync(file, 'utf8'), file)(createRequire(import.meta.url))
+  const programs = isSplit(root) ? 'wasm' : 'migration'
   const files = new Map<string, Buffer>()
   const remember = (key: string, make: () => Buffer): Buffer | undefined => files.get(key) ?? files.set(key, make()).get(key)
   return {
     ...program,
     installed(path) {
-      const name = path.slice(INSTALLED.length)
+      const name = path.slice(INSTALLED.length).replace('packages/wasm/', `packages/${programs}/`)
       const isThere = files.has(path) || (path.startsWith(INSTALLED) && INSTALLED_FILES.test(name) && existsSync(join(root, name)))
       return isThere ? remember(path, () => readFileSync(join(root, name))) : undefined
     },
@@ -120,7 +123,7 @@ async function bundle(root: string, edits: readonly Edit[]): Promise<{ text: str
   }
   const { build } = await import('esbuild')
   const { metafile, outputFiles } = await build({
-    stdin: { contents: ENTRIES, resolveDir: join(root, 'packages', 'cli') },
+    stdin: { contents: entriesOf(root), resolveDir: join(root, 'packages', 'cli') },
     absWorkingDir: root,
     bundle: true,
     write: false,

@@ -6,7 +6,7 @@ import type { NodeHost, WorkloadView } from './node-host.js'
 import type { WorkloadOptions } from './schedule.js'
 
 /** Where a host has the bundled key-value program. */
-export const KV_PATH = '/opt/dwcp/packages/migration/dist/workloads/kv.wasm'
+export const KV_PATH = '/opt/dwcp/packages/wasm/dist/workloads/kv.wasm'
 
 /** The release of a class whose calls all throw. */
 export const BAD_VERSION = 0

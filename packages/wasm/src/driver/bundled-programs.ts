@@ -7,7 +7,7 @@ import { checkOneOf, packageFolder } from '@dwcp/base'
 /** The programs that come with this package, built from `assembly/`. */
 export type BundledWorkload = 'hash-chain' | 'kv' | 'simulation'
 
-const PACKAGE = '@dwcp/migration'
+const PACKAGE = '@dwcp/wasm'
 
 function fileInPackage(...names: readonly string[]): string {
   const folder = packageFolder(import.meta.url, PACKAGE)
@@ -41,7 +41,7 @@ export function workloadPath(name: BundledWorkload): string {
  * @throws ENOENT where the package was not built.
  * @example
  * ```ts
- * import { loadWorkload } from '@dwcp/migration'
+ * import { loadWorkload } from '@dwcp/wasm'
  * const module = await loadWorkload('kv')
  * ```
  */

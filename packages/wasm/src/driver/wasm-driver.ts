@@ -51,7 +51,7 @@ export interface WasmDriver extends WorkloadDriver, AsyncDisposable {
  * @public
  * @example
  * ```ts
- * import { createWasmDriver, loadWorkload } from '@dwcp/migration'
+ * import { createWasmDriver, loadWorkload } from '@dwcp/wasm'
  * const driver = createWasmDriver()
  * const workload = await driver.run({ id: 'chain', module: await loadWorkload('hash-chain') })
  * await workload.start()

@@ -42,7 +42,7 @@ const WORDS = 16384
  * @public
  * @example
  * ```ts
- * import { HashChainVerifier } from '@dwcp/migration'
+ * import { HashChainVerifier } from '@dwcp/wasm'
  * const verifier = new HashChainVerifier()
  * console.log(verifier.verify({ links: 0, head: 0x243f6a88, former: 0x85a308d3, nowMs: 0 })) // true
  * ```

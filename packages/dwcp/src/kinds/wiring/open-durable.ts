@@ -1,4 +1,4 @@
-import { Gate } from '@dwcp/migration/durable'
+import { Gate } from '@dwcp/base/durable'
 import { doubtCopies } from '../../durable/doubt-copies.js'
 import { needsGroup } from '../../durable/durable-start.js'
 import { DurableWorkloads } from '../../durable/durable-workloads.js'

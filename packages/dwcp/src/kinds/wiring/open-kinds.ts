@@ -1,6 +1,6 @@
 import { checkArray, checkObject, checkString } from '@dwcp/base'
 import type { HostingDriver, NodeId } from '@dwcp/interface'
-import type { WasmDriverOptions } from '@dwcp/migration'
+import type { WasmDriverOptions } from '@dwcp/wasm'
 import { type MachineHooks, openMachineDriver } from '../../machines/driver.js'
 import type { Own } from '../../owned.js'
 import { hostsAndPorts } from '../../programs/calls/allowed-hosts.js'

@@ -1,9 +1,8 @@
 // An allowed name may lead to loopback. So the addresses are checked in the look-up of the connection itself, and no second one can differ.
 import type { LookupFunction } from 'node:net'
 import { callbackify } from 'node:util'
-import { writeAddress } from '@dwcp/base'
+import { lookUpPermitted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
-import { lookUpPermitted } from '@dwcp/migration/host'
 import { withoutPauseAtEnd } from './whole-bodies.js'
 
 /** Node does not export the agent of its `fetch`. It keeps one under these keys, which undici shares with applications. */

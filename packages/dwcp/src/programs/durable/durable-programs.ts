@@ -9,22 +9,16 @@ import {
   type HostedWorkload,
   type HostingTarget,
   type ReplicaStore,
+  type StateDisk,
   type StoredBytes,
   type StoredWorkload,
   type WorkloadId,
   type WorkloadImage,
   type WorkloadSpec,
 } from '@dwcp/interface'
-import type { WasmDriverOptions } from '@dwcp/migration'
-import {
-  type CheckpointSummary,
-  type DurableStore,
-  type DurableWorkload,
-  openDurableStore,
-  programDigest,
-  type StateDisk,
-} from '@dwcp/migration/durable'
-import { moduleTraits } from '@dwcp/migration/host'
+import type { WasmDriverOptions } from '@dwcp/wasm'
+import { type CheckpointSummary, type DurableStore, type DurableWorkload, openDurableStore, programDigest } from '@dwcp/wasm/durable'
+import { moduleTraits } from '@dwcp/wasm/host'
 import type { DurableParts, LifeCycleHooks } from '../../durable/durable-parts.js'
 import type { DurableWorkloads } from '../../durable/durable-workloads.js'
 import { kindInWords, PROGRAM_KIND } from '../../kinds/kind-names.js'

@@ -1,5 +1,5 @@
 import { DwcpError, encodeEnding, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
-import type { LogShipping } from '@dwcp/migration/durable'
+import type { LogShipping } from '@dwcp/wasm/durable'
 import * as v from 'valibot'
 import type { ArrivalOptions, Departure, HandOverAccess } from '../../extensions/hand-over-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'

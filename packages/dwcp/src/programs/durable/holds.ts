@@ -1,6 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import type { HostedWorkload, WorkloadId } from '@dwcp/interface'
-import type { DurableWorkload, LogShipping } from '@dwcp/migration/durable'
+import type { DurableWorkload, LogShipping } from '@dwcp/wasm/durable'
 import type { DurableParts } from '../../durable/durable-parts.js'
 import { groupStore } from '../../durable/workload-marks.js'
 import { HOLD_PREFIX } from '../../workloads/handed-over.js'

@@ -1,7 +1,7 @@
 import { basename, extname } from 'node:path'
 import { messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
 import { DwcpError, type WorkloadImage } from '@dwcp/interface'
-import { loadWorkload } from '@dwcp/migration/host'
+import { loadWorkload } from '@dwcp/wasm/host'
 import { type OperationContext, operationError } from '../../operations/entry/operation.js'
 import { gatherUpload } from '../../operations/entry/uploads.js'
 

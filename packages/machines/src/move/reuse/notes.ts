@@ -1,7 +1,8 @@
 // What both sides of a move use to leave out what the target has: docs/wire/lacking.md.
+
+import { REPLICA_EXTENSION } from '@dwcp/base/moves'
 import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
-import { REPLICA_EXTENSION } from '../../../../migration/src/engine/outgoing-lanes.js'
 import type { DiskRange } from '../../qemu/stream/nbd-client.js'
 
 /** The extensions of a target. */

@@ -2,9 +2,9 @@
 // and says after that round which of them it has missed.
 
 import { randomBytes } from 'node:crypto'
+import { protocolError } from '@dwcp/base/moves'
 import type { ExportTarget, PagePipe, PageSource, StateChunk } from '@dwcp/interface'
 import { copyRuns, type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from '@dwcp/native-rdma/pipe'
-import { protocolError } from '../../../../migration/src/replication/messages.js'
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'
 import { addRows, type DiskPlaces } from './disk-places.js'
 import { pageRateOf } from './looking-budget.js'

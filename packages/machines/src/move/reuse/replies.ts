@@ -1,7 +1,7 @@
 // What the target of a machine replies to the messages of its source. Replies come in the order of those messages, so they have no tag.
 // This is the only file that knows their bytes: docs/wire/lacking.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
-import { protocolError } from '../../../../migration/src/replication/messages.js'
+import { protocolError } from '@dwcp/base/moves'
 import { bytesOf, numbersOf } from './notes.js'
 
 /** Where a seed image comes from, by its name in the report of a move. */

@@ -1,6 +1,5 @@
-import { encodePipeRun, frameHeader } from '@dwcp/base/moves'
-import type { LogPosition, StateDisk } from '@dwcp/interface'
-import { announcedRuns, type PeerPipe } from '../../../../migration/src/engine/peer-pipe.js'
+import { announcedRuns, encodePipeRun, frameHeader } from '@dwcp/base/moves'
+import type { LogPosition, PeerPipe, StateDisk } from '@dwcp/interface'
 import { firstPassBytes, knownStates, readDisks } from '../../disks/disk-bitmaps.js'
 import { lineageRequirements } from '../../disks/lineage.js'
 import { Hints } from '../../move/reuse/hints.js'

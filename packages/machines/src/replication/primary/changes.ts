@@ -1,7 +1,7 @@
 // What the owner of a durable machine sends to its keepers, and what they write to their journals: docs/wire/durable-machines.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
+import { protocolError } from '@dwcp/base/moves'
 import type { LogPosition } from '@dwcp/interface'
-import { protocolError } from '../../../../migration/src/replication/messages.js'
 import type { DiskRange } from '../../qemu/stream/nbd-client.js'
 
 /** A write to one disk. Without bytes it writes zeros. */

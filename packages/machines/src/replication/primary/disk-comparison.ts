@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { disposable, LinkedAbort, unlessAborted } from '@dwcp/base'
+import { protocolError } from '@dwcp/base/moves'
 import { type CopyCheck, type CopyVerdict, DwcpError } from '@dwcp/interface'
-import { protocolError } from '../../../../migration/src/replication/messages.js'
 import { tapNode, topNode } from '../../disks/open-drives.js'
 import { machineError } from '../../errors.js'
 import { Hints } from '../../move/reuse/hints.js'

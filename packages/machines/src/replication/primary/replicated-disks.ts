@@ -1,8 +1,18 @@
 import { randomUUID } from 'node:crypto'
 import { every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
 import { Gate } from '@dwcp/base/durable'
-import type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, PrimaryReplica, ReplicaStats, StateDisk } from '@dwcp/interface'
-import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
+import {
+  type AddDiskOptions,
+  type DiskContent,
+  type DurableSettings,
+  DwcpError,
+  type HostedEnd,
+  type LogPosition,
+  type PrimaryReplica,
+  type ReplicaStats,
+  type StateDisk,
+  systemClock,
+} from '@dwcp/interface'
 import * as v from 'valibot'
 import { addBitmap } from '../../disks/disk-bitmaps.js'
 import { finalMark } from '../../disks/final-mark.js'

@@ -1,5 +1,5 @@
+import { protocolError } from '@dwcp/base/moves'
 import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
-import { protocolError } from '../../../../migration/src/replication/messages.js'
 import type { MachineFiles } from '../../qemu/machine-files.js'
 import type { DiskWrite } from '../primary/changes.js'
 import { type CheckAnswer, type CheckQuestion, FileWatch, keyOf, piecesOf, placeInWords } from '../primary/disk-check.js'

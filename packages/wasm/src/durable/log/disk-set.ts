@@ -1,9 +1,15 @@
 import { Notifier, sleep, unlessAborted } from '@dwcp/base'
 import { Gate } from '@dwcp/base/durable'
 import { PIPED_PAGES } from '@dwcp/base/moves'
-import type { AddDiskOptions, DiskContent, LogRecord, StateDisk } from '@dwcp/interface'
-import { isDwcpError, systemClock } from '@dwcp/interface'
-import type { PeerPipe } from '../../../../migration/src/engine/peer-pipe.js'
+import {
+  type AddDiskOptions,
+  type DiskContent,
+  isDwcpError,
+  type LogRecord,
+  type PeerPipe,
+  type StateDisk,
+  systemClock,
+} from '@dwcp/interface'
 import { wasmError } from '../../errors.js'
 import { SHARED_MODULE_BYTES } from '../../module/module-files.js'
 import { sha256Of } from '../../module/shared-modules.js'

@@ -1,6 +1,6 @@
 import { PAGE_BYTES } from '@dwcp/base/moves'
+import type { CarriedRun } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import type { RunResult } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../../errors.js'
 import { programDigest } from '../../module/shared-modules.js'
 import { createPageTree, type PageTree } from '../../page-tree.js'
@@ -70,7 +70,7 @@ export class MemoryDigest {
     }
   }
 
-  async *#follow(runs: AsyncIterable<RunResult>): AsyncGenerator<RunResult> {
+  async *#follow(runs: AsyncIterable<CarriedRun>): AsyncGenerator<CarriedRun> {
     for await (const run of runs) {
       this.set(run.pages, run.hashes)
       yield run

@@ -1,9 +1,8 @@
 // The pages of a checkpoint that native threads carry, so that JavaScript sees only their numbers and hashes.
 
 import { fileRefusal, PAGE_BYTES, PIPED_PAGES } from '@dwcp/base/moves'
-import type { PageSink, PageSource } from '@dwcp/interface'
-import { copyRuns, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
-import type { ReceiveRun } from '../../../../migration/src/engine/peer-pipe.js'
+import type { CarriedRun, PageSink, PageSource, ReceiveRun } from '@dwcp/interface'
+import { copyRuns, pipeBackend } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../../errors.js'
 
 /** Stands for `pages` parts. It is valid until the next part is asked for. */
@@ -14,7 +13,7 @@ export interface PipedPart {
   /** Where the pages are, if that is on this host. */
   readonly local?: { readonly source: PageSource; readonly pages: Uint32Array }
   /** Writes the pages to the sink, or only hashes them if there is none. Call it once. */
-  readonly carry: (sink: PageSink | undefined) => AsyncIterable<RunResult>
+  readonly carry: (sink: PageSink | undefined) => AsyncIterable<CarriedRun>
 }
 
 /** Says how many pages a reader takes in one piped part, or 0 if it can use no pipe. It is asked when the module has been taken. */
@@ -39,7 +38,7 @@ export function* pipedParts(source: PageSource, all: Uint32Array, partPages: num
 
 /** The part for a run that another node has announced. */
 export function receivedPart(lengthBytes: number, receive: ReceiveRun): PipedPart {
-  async function* carry(sink: PageSink | undefined): AsyncGenerator<RunResult> {
+  async function* carry(sink: PageSink | undefined): AsyncGenerator<CarriedRun> {
     if (sink === undefined) throw new TypeError('the pages of another node need a sink')
     yield await receive(() => sink)
   }

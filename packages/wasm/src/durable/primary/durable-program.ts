@@ -1,19 +1,19 @@
 import { codeOf, SerialQueue, unlessAborted } from '@dwcp/base'
-import type {
-  AddDiskOptions,
-  Digest,
-  DurableSettings,
-  DwcpError,
-  ExportControl,
-  Grant,
-  PrimaryReplica,
-  StateChunk,
-  StateDisk,
-  UpgradeReport,
-  WorkloadManifest,
-  WorkloadSleep,
+import {
+  type AddDiskOptions,
+  type Digest,
+  type DurableSettings,
+  type DwcpError,
+  type ExportControl,
+  type Grant,
+  type PrimaryReplica,
+  type StateChunk,
+  type StateDisk,
+  silentLogger,
+  type UpgradeReport,
+  type WorkloadManifest,
+  type WorkloadSleep,
 } from '@dwcp/interface'
-import { silentLogger } from '@dwcp/interface'
 import type { WasmRequestOptions, WorkloadEnd } from '../../driver/worker-thread.js'
 import { endingError, type WorkloadErrorCode, wasmError } from '../../errors.js'
 import { NODE_REQUEST_BYTE } from '../../module/class-module.js'

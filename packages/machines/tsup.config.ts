@@ -1,0 +1,3 @@
+import { fromSource, library } from '../../tsup.shared.ts'
+
+export default library(['src/index.ts'], { esbuildOptions: fromSource })

@@ -1,0 +1,1 @@
+export { createQemuDriver, type LibvirtReport, openDiskImage, openImage, pullImage, type QemuDriverOptions } from '@dwcp/machines'

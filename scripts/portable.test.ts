@@ -78,6 +78,6 @@ test('no library tells values by the classes of its realm, or leaves the verdict
     .flatMap(({ directory }) =>
       readdirSync(join(directory, 'src'), { recursive: true, encoding: 'utf8' }).map((file) => join(directory, 'src', file)),
     )
-    .filter((file) => /(?<!\.test)\.ts$/.test(file) && !file.includes('/programs/worker/') && unportable.test(readFileSync(file, 'utf8')))
+    .filter((file) => /(?<!\.test)\.ts$/.test(file) && !file.includes('/wasm/src/worker/') && unportable.test(readFileSync(file, 'utf8')))
   expect(found).toEqual([])
 })

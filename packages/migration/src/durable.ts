@@ -2,6 +2,6 @@ export type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, LogReco
 export { hasFileHashes } from '@dwcp/native-rdma/pipe'
 export { type DurableStore, type DurableStoreOptions, type DurableWorkload, openDurableStore } from '@dwcp/wasm/durable'
 export { openPeerPipe } from './engine/peer-pipe.js'
-export type { KeepersOptions } from './replication/context.js'
+export type { ReplicatorOptions } from './replication/context.js'
 export { CopyLanes } from './replication/copy-lanes.js'
-export { Keepers, type KeepersStatus } from './replication/keepers.js'
+export { type ReplicaSetStatus, Replicator } from './replication/keepers.js'

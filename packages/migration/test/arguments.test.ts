@@ -1,6 +1,6 @@
 import * as wasm from '@dwcp/wasm'
 import { expect, test } from 'vitest'
-import { Keepers } from '../src/durable.ts'
+import { Replicator } from '../src/durable.ts'
 import * as migration from '../src/index.ts'
 
 const { createJournalOwnership, createMigrator } = migration
@@ -21,7 +21,7 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['openJournal', 'directory', () => migration.openJournal(wrong(7))],
   ['createJournalOwnership', 'journal', () => createJournalOwnership('a', wrong({ transport }))],
   ['createJournalOwnership', 'inquiryTimeoutMs', () => createJournalOwnership('a', wrong({ journal, transport, inquiryTimeoutMs: 0 }))],
-  ['Keepers', 'options.store', () => new Keepers(wrong({ transport, ownership: { watchDurable() {}, allKnown: () => [] } }))],
+  ['Keepers', 'options.store', () => new Replicator(wrong({ transport, ownership: { watchDurable() {}, allKnown: () => [] } }))],
 ]
 
 test.each(CALLS)('%s names a wrong %s', async (_export, name, call) => {

@@ -2,11 +2,11 @@ import type { OutputGate } from '@dwcp/interface'
 import { invariant } from '../invariant.js'
 
 /**
- * Holds back the answers of a program and the frames of a machine, until each required disk has synced what led to them. That is also
- * what fences a former owner: a keeper that has taken over never syncs for it again.
+ * Holds back the answers of a program and the frames of a machine, until each required disk has synced what led to them. That is also what
+ * fences a previous owner: a replica that has taken over never syncs for it again.
  */
 export class Gate implements OutputGate {
-  /** It is `new` until the keepers of the epoch are required. What waits at a gate that is `shut` is rejected only when that closes. */
+  /** It is `new` until the replicas of the epoch are required. What waits at a gate that is `shut` is rejected only when that closes. */
   #state: 'new' | 'open' | 'shut' = 'new'
   /** Set while there are too few copies for a workload that waits for them. */
   #isHeld = false

@@ -14,7 +14,7 @@ export class BufferPool {
     this.#maxSpare = mostSpare
   }
 
-  /** Returns a buffer, which may still have its former content. */
+  /** Returns a buffer, which may still have its previous content. */
   take(): ArrayBuffer {
     return this.#spare.pop() ?? new ArrayBuffer(this.#lengthBytes)
   }

@@ -1,4 +1,4 @@
-/** The codes of Node for the words in which the system says why it could not write. */
+/** Node's error codes, by the system's message for a failed write. */
 const CODES = [
   [/No space left/, 'ENOSPC'],
   [/quota exceeded/i, 'EDQUOT'],

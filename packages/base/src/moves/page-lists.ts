@@ -2,7 +2,7 @@
 export const PAGE_BYTES: number = 4096
 /** How many pages are copied and hashed at a time, which makes 1 MiB. */
 export const BATCH_PAGES: number = 256
-/** The most pages of a part that native threads carry, which makes 8 MiB. An image is synced after so many bytes. */
+/** The most pages of a part that native threads carry, which makes 8 MiB. A checkpoint is synced after so many bytes. */
 export const PIPED_PAGES = 2048
 
 /** The numbers of `count` pages from `first` on. */

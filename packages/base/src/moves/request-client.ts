@@ -66,7 +66,7 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
    * Forgets the oldest answer if there are too many. Answers that are being worked out stay, since the question would otherwise be
    * handled twice.
    */
-  const makeRoom = (): boolean => {
+  const evictIfFull = (): boolean => {
     if (answers.size < maxRemembered) return true
     for (const [key, envelope] of answers) if (envelope !== undefined) return answers.delete(key)
     return false
@@ -81,7 +81,7 @@ export function createRequestClient(options: RequestClientOptions): RequestClien
       if (known !== undefined) post(from, known)
       return
     }
-    if ((answering.get(from) ?? 0) >= maxAnsweringPerPeer || !makeRoom()) return
+    if ((answering.get(from) ?? 0) >= maxAnsweringPerPeer || !evictIfFull()) return
     answers.set(key, undefined)
     count(from, 1)
     const envelope = await answer(from, body, principal).then(

@@ -16,7 +16,7 @@ export function frameHeader(frame: Uint8Array): Uint8Array {
 /**
  * Splits a byte stream into its frames, in whatever pieces it arrives.
  * @param onCopied - Gets each piece that was wholly copied into a longer frame, and is no longer read.
- * @param allocate - Gives the room for a frame that lies in several pieces.
+ * @param allocate - Allocates the buffer for a frame that lies in several pieces.
  * @throws `ERR_MIGRATION_PROTOCOL` if a frame is longer than `maxFrameBytes`, or the first one longer than `maxFirstBytes` (before
  * memory is taken for it), or if the stream ends inside a frame.
  */

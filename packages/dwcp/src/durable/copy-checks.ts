@@ -8,7 +8,7 @@ import {
   type StoredWorkload,
   type WorkloadId,
 } from '@dwcp/interface'
-import type { Keepers } from '@dwcp/migration/durable'
+import type { Replicator } from '@dwcp/migration/durable'
 import { VERIFY_BYTES_PER_SECOND } from '../limits.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import { type CopyFinding, type CopyStatus, NO_CHECKS } from './copy-types.js'
@@ -20,7 +20,7 @@ import type { ReplicaStores } from './replica-stores.js'
 interface LifeCycle {
   readonly stores: ReplicaStores
   readonly loaded: LoadedWorkloads
-  readonly keepers: Keepers | undefined
+  readonly keepers: Replicator | undefined
   readonly closing: AbortSignal
   busy(id: WorkloadId): Promise<void> | undefined
   owned(id: WorkloadId): unknown

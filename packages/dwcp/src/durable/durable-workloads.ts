@@ -13,7 +13,7 @@ import {
   type WorkloadSpec,
 } from '@dwcp/interface'
 import type { DurableArrivalTarget } from '@dwcp/migration'
-import { Keepers } from '@dwcp/migration/durable'
+import { Replicator } from '@dwcp/migration/durable'
 import { withKind } from '../fleet/room.js'
 import { isFirstGrant } from '../workloads/crash-recovery.js'
 import { requireNotStopped } from '../workloads/stopped.js'
@@ -56,7 +56,7 @@ export class DurableWorkloads implements AsyncDisposable {
   readonly checks: CopyChecks
   readonly marks: WorkloadMarks
   /** Present in a group, once that has answered. */
-  keepers: Keepers | undefined
+  keepers: Replicator | undefined
   readonly #parts: DurableParts
   readonly #hooks: LifeCycleHooks
   /** Absent in a group, whose records an older version cannot change. */
@@ -321,7 +321,7 @@ export class DurableWorkloads implements AsyncDisposable {
     closing.throwIfAborted()
     this.loaded.follow()
     void stores.inspect(closing)
-    this.keepers = new Keepers({
+    this.keepers = new Replicator({
       ...keeperOptions(this.#parts, group, this),
       store: {
         list: (only) => stores.list(only),

@@ -1,5 +1,5 @@
 import { DwcpError, type NodeId, SPOT_LABEL } from '@dwcp/interface'
-import type { KeepersOptions } from '@dwcp/migration/durable'
+import type { ReplicatorOptions } from '@dwcp/migration/durable'
 import { membersOf } from '../certificates/group-members.js'
 import { siteOf } from '../fleet/node-filter.js'
 import { failoverOf } from '../jobs/incidents.js'
@@ -14,7 +14,7 @@ export function keeperOptions(
   { candidates, clock, jobs, logger, onChange, peers, probeDisks, queue, room, rules, standbys, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
   { checks, loaded }: { readonly checks: CopyChecks; readonly loaded: LoadedWorkloads },
-): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
+): Omit<ReplicatorOptions, 'isHere' | 'resume' | 'store'> {
   const { failures } = loaded
   const siteOfPeer = (node: NodeId): string => siteOf({ labels: peers.labelsOf(node) ?? {} })
   return {

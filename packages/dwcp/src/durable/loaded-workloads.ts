@@ -1,6 +1,6 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type NodeId, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
-import type { KeepersStatus } from '@dwcp/migration/durable'
+import type { ReplicaSetStatus } from '@dwcp/migration/durable'
 import { membersOf } from '../certificates/group-members.js'
 import { WAITS_FOR_DISK } from '../fleet/node-filter.js'
 import { withKind, withMemory } from '../fleet/room.js'
@@ -192,7 +192,7 @@ export class LoadedWorkloads {
   }
 
   /** Describes a durable workload that this node owns. */
-  describe(grant: Grant & Partial<KeepersStatus>): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
+  describe(grant: Grant & Partial<ReplicaSetStatus>): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
     const { peers, self } = this.#parts
     const { workload: id } = grant
     const keepers = (grant.keepers ?? []).filter((node) => node === self || peers.whyCannotRun(id, node) === undefined)
@@ -290,7 +290,7 @@ export class LoadedWorkloads {
   }
 
   /** Says for each member why it has no copy. */
-  #whyShort({ failures, keepers = [], workload }: Grant & Partial<KeepersStatus>): string | undefined {
+  #whyShort({ failures, keepers = [], workload }: Grant & Partial<ReplicaSetStatus>): string | undefined {
     const { group, peers } = this.#parts
     const others = (group === undefined ? [] : membersOf(group.group)).filter((node) => !keepers.includes(node))
     if (others.length === 0) return 'the group has no further member: add one, or lower "replicas"'

@@ -1,4 +1,5 @@
-// A move makes one copy of a machine the truth. Checksums cover only a part of its disks, so only the other copies can show that it is sound.
+// After a move, all copies of a machine follow the one that has moved. Checksums cover only a part of its disks, so only a comparison with
+// the other copies can show that it is sound.
 import { sleep } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { askToVerify } from '../durable/ask-to-verify.js'
@@ -29,11 +30,11 @@ export async function compareRunning(
   id: WorkloadId,
   signal: AbortSignal,
 ): Promise<readonly NodeId[]> {
-  const life = durable.current
-  if (life?.stores.get(id)?.outlivesNode !== true) return []
-  for (let attempt = 1; keepersOf(durable, id).length > 1; attempt++) {
-    const keepers = keepersOf(durable, id)
-    const findings = await life.checks.compare(id, [], signal)
+  const durableWorkloads = durable.current
+  if (durableWorkloads?.stores.get(id)?.outlivesNode !== true) return []
+  for (let attempt = 1; replicaSetOf(durable, id).length > 1; attempt++) {
+    const keepers = replicaSetOf(durable, id)
+    const findings = await durableWorkloads.checks.compare(id, [], signal)
     const final = findings.find(({ node, outcome }) => node === options.id && outcome !== 'not verified')
     const found = final ?? findings[0]
     if (found === undefined) return keepers
@@ -47,14 +48,14 @@ export async function compareRunning(
 }
 
 /** As {@link compareRunning}, unless the preparation of the move has just compared these very copies. */
-export async function compareForOrder(parts: ComparisonParts, id: WorkloadId, signal: AbortSignal): Promise<void> {
-  if (!parts.standbys.hasCompared(id, keepersOf(parts.durable, id))) await compareRunning(parts, id, signal)
+export async function compareUnlessPrepared(parts: ComparisonParts, id: WorkloadId, signal: AbortSignal): Promise<void> {
+  if (!parts.standbys.hasCompared(id, replicaSetOf(parts.durable, id))) await compareRunning(parts, id, signal)
 }
 
-const keepersOf = (durable: Runtime['durable'], id: WorkloadId): readonly NodeId[] => durable.current?.keepers?.status(id)?.keepers ?? []
+const replicaSetOf = (durable: Runtime['durable'], id: WorkloadId): readonly NodeId[] => durable.current?.keepers?.status(id)?.keepers ?? []
 
 /**
- * Does the same for one that is off. Its equal copies become old ones by the move.
+ * Compares the disks of a durable machine that is off with its equal copies, which become old copies by the move.
  *
  * @throws `ERR_CORE_DISKS` if its newest disks are here, and are bad or differ from such a copy
  */

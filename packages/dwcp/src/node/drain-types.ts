@@ -51,7 +51,10 @@ export interface DrainReport {
   readonly copies: readonly WorkloadId[]
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */
   readonly degraded?: readonly WorkloadId[]
-  /** The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not look. */
+  /**
+   * The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not check for
+   * them.
+   */
   readonly snapshots?: readonly WorkloadId[]
   /** Present with `shutdownTimeoutMs`: what has become of each machine that has not moved. One is `left` if its move cannot be settled. */
   readonly shutDown?: readonly { readonly workload: WorkloadId; readonly outcome: 'shut down' | 'plug pulled' | 'left' }[]

@@ -5,7 +5,7 @@ import type { MigrationProgress } from '@dwcp/migration'
 import type { FleetView } from '../fleet/fleet-view.js'
 import type { SnapshotCustody } from '../machines/snapshot-custody.js'
 import { statusInWords } from '../workloads/workload-status.js'
-import { type ComparisonParts, compareForOrder } from './compare-before-move.js'
+import { type ComparisonParts, compareUnlessPrepared } from './compare-before-move.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { Mover } from './mover.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -15,7 +15,7 @@ interface DrainParts
   extends ComparisonParts,
     Pick<NodeContext, 'closing' | 'logger' | 'room' | 'rules'>,
     Pick<Runtime, 'migrator' | 'ownership' | 'table'> {
-  readonly scheduler: Pick<Scheduler, 'keeperCandidates'>
+  readonly scheduler: Pick<Scheduler, 'replicaCandidates'>
   readonly mover: Pick<Mover, 'moveAway' | 'prepare'>
   readonly view: Pick<FleetView, 'warnings'>
   readonly snapshots: Pick<SnapshotCustody, 'drain'>
@@ -24,7 +24,7 @@ interface DrainParts
 
 type Preparation = { readonly [List in 'prepared' | 'unprepared']: NonNullable<DrainReport[List]>[number][] }
 
-/** More migrations at a time would only share the link, and all be unfinished at a timeout. */
+/** The most migrations at a time. More would only share the link, and all be unfinished at a timeout. */
 const MAX_MOVING = 4
 /** To how many nodes a migration of one workload may fail. */
 const MAX_TARGETS = 3
@@ -49,7 +49,7 @@ export class Drain {
   /** The machines that have left while they ran, and those of them that have come back by a failover. */
   readonly #guests = new Set<WorkloadId>()
   readonly #rebooted = new Set<WorkloadId>()
-  /** Present in a preparation. */
+  /** The results so far, if this drain only prepares the moves. */
   #preparation: Preparation | undefined
   readonly #candidates = new Map<WorkloadId, { readonly atMs: number; readonly nodes: readonly NodeId[] }>()
   /** When a node that is about to close stops comparing copies. */
@@ -92,7 +92,7 @@ export class Drain {
     const { signal } = ending
     const choice = { toUntrusted: this.#options.toUntrusted === true }
     const machines = this.#here().filter((id) => table.find(id)?.standBy !== undefined)
-    await this.#inTurns(machines, async (workload) => {
+    await this.#forEachInParallel(machines, async (workload) => {
       try {
         signal.throwIfAborted()
         const onProgress = this.#follower(workload, () => this.#parts.standbys.status(workload)?.to)
@@ -116,7 +116,7 @@ export class Drain {
     return ending
   }
 
-  async #inTurns(workloads: readonly WorkloadId[], step: (workload: WorkloadId) => Promise<void>): Promise<void> {
+  async #forEachInParallel(workloads: readonly WorkloadId[], step: (workload: WorkloadId) => Promise<void>): Promise<void> {
     const waiting = [...workloads]
     for (const id of waiting) this.#seen.add(id)
     const work = async (): Promise<void> => {
@@ -144,7 +144,7 @@ export class Drain {
     // Repeats until all workloads have come that were admitted before the drain began.
     for (;;) {
       const waiting = this.#here().filter((id) => !this.#seen.has(id))
-      if (waiting.length > 0) await this.#inTurns(waiting, (id) => this.#move(id, signal))
+      if (waiting.length > 0) await this.#forEachInParallel(waiting, (id) => this.#move(id, signal))
       else if (signal.aborted || !room.reserved().some((id) => this.#isComing(id))) return
       else await sleepUntilAborted(clock, POLL_MS, signal)
     }
@@ -190,14 +190,14 @@ export class Drain {
     this.#notify()
   }
 
-  /** The guest must not go on from a replica that has rotted. A shutdown does not wait for the end of that, nor fail by it. */
+  /** The guest must not go on from a replica that is corrupt. A shutdown does not wait for the end of that, nor fail by it. */
   async #compare(workload: WorkloadId, signal: AbortSignal): Promise<void> {
     const { clock } = this.#parts
     using limit = new LinkedAbort(signal)
     const leftMs = Math.max(0, this.#compareUntilMs - clock.monotonicMs())
     if (this.#isClosing && leftMs < 2 ** 31) limit.abortAfter(clock, leftMs, () => new Error('the shutdown leaves no time'))
     try {
-      await compareForOrder(this.#parts, workload, limit.signal)
+      await compareUnlessPrepared(this.#parts, workload, limit.signal)
     } catch (error) {
       const isBad = isDwcpError(error) && error.details['reason'] === 'bad'
       const untilMs = clock.monotonicMs() + (isBad ? TAKE_OVER_MS : 0)
@@ -263,7 +263,7 @@ export class Drain {
     const atMs = this.#parts.clock.monotonicMs()
     const known = this.#candidates.get(workload)
     if (known !== undefined && atMs - known.atMs < CANDIDATES_MS) return known.nodes
-    const nodes = this.#parts.scheduler.keeperCandidates(workload)
+    const nodes = this.#parts.scheduler.replicaCandidates(workload)
     this.#candidates.set(workload, { atMs, nodes })
     return nodes
   }

@@ -71,7 +71,7 @@ async function findExisting(parts: DurableRunParts, run: DurableRun): Promise<Wo
   await group?.ownership.current(workload)
   await durable.current?.busy(workload)
   const isRecovering = (): boolean => table.isDurable(workload) && table.status(workload).durable?.condition === 'recovering'
-  // In a group, the keepers load it. `open` ends the wait when the node closes.
+  // In a group, the replicator loads the workload. `open` ends the wait when the node closes.
   while (group !== undefined && (await durable.open()) && isRecovering()) await sleep(clock, POLL_MS, run.signal)
   if (table.isDurable(workload)) {
     await requireProgram(run.launch, options.id, durable.current?.program(workload), closing)

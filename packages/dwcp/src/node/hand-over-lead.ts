@@ -4,7 +4,7 @@ import type { Clock, Logger, NodeId } from '@dwcp/interface'
 
 interface LeadParts {
   readonly group: Pick<Group, 'id' | 'status' | 'transferLeadership'>
-  /** Completes "this node", if it is hidden or its disk has failed. */
+  /** Says why this node should not lead, as the words that follow "this node": it is hidden, or its disk has failed. */
   readonly whyNotLead: () => string | undefined
   /** Whether another node is alive, is connected, and has no such reason. */
   readonly canLead: (node: NodeId) => boolean
@@ -13,7 +13,7 @@ interface LeadParts {
   readonly signal: AbortSignal
 }
 
-const LOOK_MS = 1000
+const POLL_MS = 1000
 /** The group takes no writes during an attempt, so each one doubles the pause before the next, from `first` up to `most`. */
 const PAUSE_MS = { first: 5000, most: 300_000 }
 
@@ -25,7 +25,7 @@ export async function handOverLead({ group, whyNotLead, canLead, clock, logger, 
   let attempts = 0
   let attemptedAtMs = 0
   while (!signal.aborted) {
-    await sleepUntilAborted(clock, LOOK_MS, signal)
+    await sleepUntilAborted(clock, POLL_MS, signal)
     if (signal.aborted) return
     const { members, newcomers, protocol, role } = group.status()
     const why = role === 'leader' ? whyNotLead() : undefined

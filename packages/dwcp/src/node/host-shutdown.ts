@@ -14,7 +14,7 @@ const RETRY_MS = 250
 const WARN_AT_ATTEMPT = 8
 /** How much later another host may begin a shutdown of the whole cluster, and still be known to go down before anything moves. */
 const SKEW_MS = 3000
-/** How long the end of a guest may take after its time-out: the kill of an image's command, and the machine's last writes. */
+/** How long the end of a guest may take after its time-out: the kill of a container's command, and the machine's last writes. */
 const POWER_OFF_MS = 15_000
 /** How long the group gets to record an end or a failover. It may have lost its majority, and then hears of it after the boot. */
 const RECORD_MS = 3000
@@ -106,10 +106,10 @@ export class HostShutdown {
   async #shutDown(machine: HostedWorkload, signal: AbortSignal): Promise<Ending | undefined> {
     const { clock, options, ownership } = this.#parts
     const { id } = machine
-    using ordering = new LinkedAbort(signal)
-    void this.#order(id, ordering.signal)
+    using commanding = new LinkedAbort(signal)
+    void this.#commandShutdown(id, commanding.signal)
     const end = await unlessAborted(signal, machine.finished).catch(() => undefined)
-    ordering.abort()
+    commanding.abort()
     if (end === undefined) return { workload: id, outcome: 'left' }
     if (end.kind === 'moved' || end.kind === 'failed') return undefined
     const isOwn = (grant = ownership.known(id)): boolean => grant?.ended === undefined && grant?.owner === options.id
@@ -117,8 +117,8 @@ export class HostShutdown {
     return { workload: id, outcome: end.kind === 'exited' ? 'shut down' : 'plug pulled' }
   }
 
-  /** Repeats the order until `signal` aborts, since it is refused until a move has been cancelled. */
-  async #order(id: WorkloadId, signal: AbortSignal): Promise<void> {
+  /** Repeats the command to shut down until `signal` aborts, since it is refused until a move has been cancelled. */
+  async #commandShutdown(id: WorkloadId, signal: AbortSignal): Promise<void> {
     const { clock, logger, mover, wanted } = this.#parts
     const untilMs = clock.monotonicMs() + this.#timeoutMs
     for (let attempt = 1; !signal.aborted; attempt++) {

@@ -1,4 +1,4 @@
-// Refuses the options that a node would ignore, and warns of a runtime that it does not bear.
+// Refuses the options that a node would ignore, and warns of a JavaScript runtime that it does not support.
 import { refuseUnknown, warnApplication } from '@dwcp/base'
 import { OF_KINDS, OF_START, refuseUnknownOfKinds, refuseUnknownOfSpec } from '../kinds/kind-options.js'
 import type { ImageSpec, Runnable } from '../kinds/run-spec.js'

@@ -15,7 +15,7 @@ export function useMemberLinks(
   const closing = new AbortController()
   const { signal } = closing
   let isDue = false
-  /** Links change in bursts, and each pass looks at all members. */
+  /** Links change in bursts, and each pass goes through all members. */
   const mark = (): void => {
     if (!isLargeGroup(group)) return markNow()
     if (isDue) return

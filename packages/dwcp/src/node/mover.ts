@@ -10,7 +10,7 @@ import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { type MigrationTargets, requireMove } from '../scheduling/migration-targets.js'
-import { type ComparisonParts, compareForOrder, compareOff, compareRunning } from './compare-before-move.js'
+import { type ComparisonParts, compareOff, compareRunning, compareUnlessPrepared } from './compare-before-move.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 import type { Starter } from './starter.js'
@@ -42,8 +42,8 @@ interface MoveAwayOptions {
 const GREETING_WAIT_MS = 5_000
 /** These conditions are faults of the host that a workload leaves. */
 const ENDED_BY_A_MOVE: ReadonlySet<string | undefined> = new Set(['disk-error', 'off-lan'])
-/** A machine that has just started is noted as running about a second later. */
-const START_NOTED = { lookMs: 50, looks: 100 } as const
+/** A machine that has just started is recorded as running about a second later. */
+const START_RECORDED = { pollMs: 50, polls: 100 } as const
 
 /** Moves the workloads of this node: to a node that the caller names, or to the best one. */
 export class Mover {
@@ -68,7 +68,7 @@ export class Mover {
     return this.#parts.migrator.prefetch(here, target, options)
   }
 
-  /** Gives a node a standby of a machine. The copies are compared first, since the order has no time for that. */
+  /** Gives a node a standby of a machine. The copies are compared first, since the command to move has no time for that. */
   async prepare(
     workload: WorkloadId,
     to: NodeId | Address | undefined,
@@ -80,9 +80,9 @@ export class Mover {
     if (!table.has(workload) && disks.off().some(({ id }) => id === workload))
       throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `the move of ${workload} cannot be prepared, since it is off: move it at once`)
     const here = this.localWorkload(workload)
-    // The target stores the machine's note as it is now, and a standby whose note has changed since is not adopted.
-    for (let looks = 0; looks < START_NOTED.looks && (await disks.local.stored(workload))?.note.isToStart; looks++)
-      await sleep(clock, START_NOTED.lookMs, options.signal ?? closing)
+    // The target stores the machine's wanted state as it is now, and a standby is not adopted if that has changed since.
+    for (let polls = 0; polls < START_RECORDED.polls && (await disks.local.stored(workload))?.note.isToStart; polls++)
+      await sleep(clock, START_RECORDED.pollMs, options.signal ?? closing)
     const compare = (): Promise<readonly NodeId[]> => compareRunning(this.#parts, workload, options.signal ?? closing)
     let compared: readonly NodeId[] | undefined
     const prepareOn = async (target: NodeId): Promise<FleetMigrationReport> => {
@@ -120,8 +120,8 @@ export class Mover {
   }
 
   /**
-   * Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then.
-   * With `toUntrusted`, it may leave the trusted domain unless it demands that.
+   * Moves a workload to the best other node that has not `failed`. Its replicas come first, since no further copy is needed then. With
+   * `toUntrusted`, it may leave the trusted domain unless it demands that.
    */
   async moveAway(workload: WorkloadId, options: MoveOptions, choice: MoveAwayOptions = {}): Promise<NodeMigrationReport> {
     return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, choice))
@@ -175,7 +175,7 @@ export class Mover {
     const report = await this.#onBestNode(here, choice, (node) =>
       this.#migrateTo(here, node, options, { asksFirst: true, skipsComparison }),
     )
-    await this.#parts.scheduler.awaitNews(here.id, report.to)
+    await this.#parts.scheduler.awaitUpdate(here.id, report.to)
     return report
   }
 
@@ -192,7 +192,7 @@ export class Mover {
     return this.#parts.scheduler.onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), attempt)
   }
 
-  #isKeeper(workload: WorkloadId, node: NodeId): boolean {
+  #isInReplicaSet(workload: WorkloadId, node: NodeId): boolean {
     return this.#parts.ownership.known(workload)?.keepers?.includes(node) === true
   }
 
@@ -243,10 +243,10 @@ export class Mover {
   ): Promise<MigrationReport> {
     const { calls, closing, counter, migrator, progress, publisher, view } = this.#parts
     await this.#requireTarget(workload.id, target)
-    // A move to a replica keeps all copies, and they are compared afterwards. Any other gives one up as soon as it has ended.
-    // The digests that tell a rotten copy from a sound one come from the last owner with that comparison, so the next move waits for it.
-    const isDue = !this.#isKeeper(workload.id, target) || this.#parts.durable.current?.checks.hasJustArrived(workload.id) === true
-    if (!skipsComparison && isDue) await compareForOrder(this.#parts, workload.id, options.signal ?? closing)
+    // A move to a replica keeps all copies, and they are compared afterwards. Any other gives one up as soon as it has ended. The digests
+    // that tell a corrupt copy from a sound one come from the last owner with that comparison, so the next move waits for it.
+    const isDue = !this.#isInReplicaSet(workload.id, target) || this.#parts.durable.current?.checks.hasJustArrived(workload.id) === true
+    if (!skipsComparison && isDue) await compareUnlessPrepared(this.#parts, workload.id, options.signal ?? closing)
     await this.#announce(workload.id, target, options.signal, asksFirst)
     await onTarget?.(target)
     closing.throwIfAborted()

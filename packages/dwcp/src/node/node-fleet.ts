@@ -64,8 +64,10 @@ export interface FleetParts extends AsyncDisposable {
   readonly doors: () => readonly DoorStatus[]
   /** Finds a workload on the other nodes. */
   readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
-  /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
-  join(formerNodes: readonly NodeId[], formerContacts: readonly NodeId[]): Promise<void>
+  /**
+   * Contacts the nodes of `join` and `peers`, and those that a previous process knew. Resolves when `join` has found the fleet, or failed.
+   */
+  join(formerNodes: readonly NodeId[], previousContacts: readonly NodeId[]): Promise<void>
 }
 
 const JOIN_WAIT_MS = 3_000
@@ -164,9 +166,9 @@ export function openFleet(
     view.wake()
   })
   if (group !== undefined) {
-    const look = (): void => context.warnings.askOfMembership(() => whyOutside(group, view))
-    look()
-    own(sources.shared.onChange(({ key }) => key === 'members' && look()))
+    const poll = (): void => context.warnings.askOfMembership(() => whyOutside(group, view))
+    poll()
+    own(sources.shared.onChange(({ key }) => key === 'members' && poll()))
     const whyNotLead = (node: NodeId): string | undefined => {
       const { disk, isHidden } = view.metadata(node) ?? {}
       return disk === 'failed' ? 'has a failed disk' : isHidden ? 'is hidden' : undefined
@@ -255,15 +257,15 @@ export function openFleet(
       calls,
       launches,
       durable: {
-        restore: async (...order) => (await runtime.durable.programs()).restore(...order),
-        abandonCopy: async (...order) => (await runtime.durable.open()).abandonCopy(...order),
+        restore: async (...args) => (await runtime.durable.programs()).restore(...args),
+        abandonCopy: async (...args) => (await runtime.durable.open()).abandonCopy(...args),
       },
     }),
     checkpoints: own(
       new Checkpoints({
         transport,
         calls,
-        durable: { copy: async (...order) => (await runtime.durable.open()).copy(...order) },
+        durable: { copy: async (...args) => (await runtime.durable.open()).copy(...args) },
         disks: local,
         usesPipe: runtime.usesPipe,
         clock,
@@ -275,7 +277,7 @@ export function openFleet(
       const holder = (await names.find(workload)) ?? (group === undefined ? await names.findReplica(workload) : undefined)
       return holder && { owner: holder.node, epoch: holder.epoch, ...withoutUndefined({ address: peers.lookup(holder.node)[0] }) }
     },
-    join: (formerNodes, formerContacts) => joinFleet(context, view, { formerNodes, formerContacts }, joinAnswers),
+    join: (formerNodes, previousContacts) => joinFleet(context, view, { formerNodes, previousContacts }, joinAnswers),
   }
 }
 
@@ -291,7 +293,7 @@ export function fleetNameOf({ cluster, group, trust }: NodeOptions): string {
 
 let build: Pick<NodeMetadata, 'version'> | undefined
 
-/** Reads the version once, since an upgrade replaces the files while the former build still runs. */
+/** Reads the version once, since an upgrade replaces the files while the previous build still runs. */
 function ownBuild(): Pick<NodeMetadata, 'version'> {
   if (build !== undefined) return build
   const folder = packageFolder(import.meta.url, '@dwcp/core')
@@ -415,7 +417,7 @@ function whyOutside(group: Group, view: FleetView): string | undefined {
 async function joinFleet(
   { clock, logger, network, options, own }: NodeContext,
   view: FleetView,
-  { formerNodes, formerContacts }: Readonly<Record<'formerNodes' | 'formerContacts', readonly NodeId[]>>,
+  { formerNodes, previousContacts }: Readonly<Record<'formerNodes' | 'previousContacts', readonly NodeId[]>>,
   answers: Map<number, JoinAnswer>,
 ): Promise<void> {
   const { fleet, greetings, seeds } = network
@@ -435,5 +437,5 @@ async function joinFleet(
     () => view.alive().length > 0 || (answers.size === seeds.length && [...answers.values()].every(isHopeless)),
     JOIN_WAIT_MS,
   )
-  void dialFormerContacts(formerContacts.filter(isOther), parts)
+  void dialFormerContacts(previousContacts.filter(isOther), parts)
 }

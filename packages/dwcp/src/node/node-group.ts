@@ -25,7 +25,7 @@ import { endLostWorkloads } from '../workloads/group-recovery.js'
  */
 export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'clock' | 'logger'> {
   /**
-   * The public keys or certificates, in PEM, whose signed orders a PBFT group follows. Only those count that all members name.
+   * The public keys or certificates, in PEM, whose signed commands a PBFT group follows. Only those count that all members name.
    * @defaultValue the authorities of `tls`; none without TLS
    */
   readonly operators?: readonly string[]
@@ -43,7 +43,7 @@ export interface NodeGroup extends AsyncDisposable {
    */
   readonly recovered: Promise<void>
   /** What the earlier process has owned. It is complete with `recovered`. */
-  readonly formerWorkloads: ReadonlySet<WorkloadId>
+  readonly previousWorkloads: ReadonlySet<WorkloadId>
   /**
    * Checks that `node` is a member. Workloads move only between members, because only members learn who owns a workload.
    *
@@ -93,7 +93,7 @@ export async function openNodeGroup(
   try {
     if (hasBegun && isAlone && !storage.logs().some((log) => log.cluster === cluster)) throw lostGroupError(cluster, dataDirectory)
     // A survivor that waits to be added only brings its workloads along. If it began a log too, there would be two groups of one name.
-    const { recoverFromCluster: _former, ...waiting } = options
+    const { recoverFromCluster: _previous, ...waiting } = options
     const group = await joinGroup({
       hasGrown: waitsForOthers,
       ...(options.members.length === 0 ? waiting : options),
@@ -113,9 +113,9 @@ export async function openNodeGroup(
     const closing = new AbortController()
     if (waitsForOthers && membersOf(group).length === 0) logger.warn({ cluster, dataDirectory }, WAITS_FOR_OTHERS)
     const growth = { cluster, firstMembers: options.members, logger, signal: closing.signal }
-    const noted = directory === undefined || hasGrown ? undefined : noteGrowth(group, { ...growth, directory })
-    const formerWorkloads = new Set<WorkloadId>()
-    const recovered = reportRestart(ownership, place, { formerWorkloads, signal: closing.signal })
+    const recorded = directory === undefined || hasGrown ? undefined : noteGrowth(group, { ...growth, directory })
+    const previousWorkloads = new Set<WorkloadId>()
+    const recovered = reportRestart(ownership, place, { previousWorkloads, signal: closing.signal })
     recovered.catch(() => undefined)
     const isFirst = directory !== undefined && !hasBegun && options.members.includes(group.id)
     const begun = isFirst ? noteBeginning(recovered, { ...growth, directory }) : undefined
@@ -128,14 +128,14 @@ export async function openNodeGroup(
       group,
       ownership,
       recovered,
-      formerWorkloads,
+      previousWorkloads,
       requireMember,
       kv,
       async [Symbol.asyncDispose]() {
         closing.abort(new DwcpError('ERR_CORE_CLOSED', 'this node is closing'))
         // The group is closed first, so that calls that still wait for the store are rejected.
         await group.close()
-        await Promise.all([noted, begun])
+        await Promise.all([recorded, begun])
         await (await opened)?.close()
         await storage.close()
       },
@@ -172,11 +172,11 @@ function authoritiesOf(tls: GroupPlace['tls']): readonly string[] {
 async function reportRestart(
   ownership: GroupOwnership,
   { clock, logger, survivors, transport }: GroupPlace,
-  { formerWorkloads, signal }: { readonly formerWorkloads: Set<WorkloadId>; readonly signal: AbortSignal },
+  { previousWorkloads, signal }: { readonly previousWorkloads: Set<WorkloadId>; readonly signal: AbortSignal },
 ): Promise<void> {
   const report = async (): Promise<unknown> => {
     for (const { ended, owner, workload } of await unlessAborted(signal, ownership.grants()))
-      if (owner === transport.self && ended === undefined) formerWorkloads.add(workload)
+      if (owner === transport.self && ended === undefined) previousWorkloads.add(workload)
     return survivors.length === 0
       ? ownership.endFormerRun({ signal })
       : unlessAborted(signal, endLostWorkloads(transport.self, ownership, survivors))

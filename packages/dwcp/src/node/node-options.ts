@@ -73,7 +73,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly advertise?: Address | string
   /**
    * Whether nodes and clients may reach hidden nodes through this one (docs/guides/anywhere.md). It needs `tls`. A node that is no relay
-   * can still have homes itself. @defaultValue true
+   * can still be reached through relays itself.
+   * @defaultValue true
    */
   readonly relay?: boolean
   /** What the demands of this node's workloads may add up to. @defaultValue the cores and the memory that this process may use */
@@ -153,9 +154,9 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly limits?: Partial<MigrationLimits>
   readonly clock?: Clock
   readonly logger?: Logger
-  /** Ends a start that waits for room on the disk. It has no effect on a node that has started. */
+  /** Ends a start that waits for free space on the disk. It has no effect on a node that has started. */
   readonly signal?: AbortSignal
-  /** Called once if the start has to wait for room on the disk. @defaultValue a warning in the log */
+  /** Called once if the start has to wait for free space on the disk. @defaultValue a warning in the log */
   readonly onDiskFull?: (error: unknown) => void
 }
 

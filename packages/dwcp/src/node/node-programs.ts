@@ -73,10 +73,10 @@ export function prepareProgramParts(
   return {
     hooks: {
       onLog(workload, line) {
-        const news = line.isFailure ? 'other' : fields.take(workload, decodeLogLine(line.text))
-        if (news === 'repeated') return
+        const novelty = line.isFailure ? 'other' : fields.take(workload, decodeLogLine(line.text))
+        if (novelty === 'repeated') return
         const text = book.take(workload, line)
-        if (!line.isFailure) (programLogger(options) ?? logger)[news === 'new' ? 'warn' : 'info']({ workload }, text)
+        if (!line.isFailure) (programLogger(options) ?? logger)[novelty === 'new' ? 'warn' : 'info']({ workload }, text)
       },
       warningsOf: (workload) => fields.of(workload),
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
@@ -130,8 +130,8 @@ export function prepareProgramParts(
 /** The typed face of the operations on `env` and logs. */
 export function envAndLogs(operations: NodeOperations, { env, logs, secrets: stored }: ProgramParts): Pick<DwcpNode, 'env' | 'logs'> {
   /** The dispatcher's handlers give this type. */
-  function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<EnvReport>
-  async function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<unknown> {
+  function command(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<EnvReport>
+  async function command(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<unknown> {
     checkString('workload', workload)
     checkObject('options', options)
     logs.closing.throwIfAborted()
@@ -142,16 +142,18 @@ export function envAndLogs(operations: NodeOperations, { env, logs, secrets: sto
     env: {
       async set(workload, settings, options = {}) {
         checkEnv('settings', settings, true)
-        return order('env.set', workload, options, { settings })
+        return command('env.set', workload, options, { settings })
       },
       async setSecrets(workload, values, options = {}) {
         checkEnv('secrets', values, true)
         const names = Object.keys(values).filter((name) => values[name] === null)
         const secrets = Object.entries(values).filter(([, value]) => value !== null)
-        const deleted = names.length > 0 ? await order('secret.delete', workload, options, { names }) : undefined
-        return deleted && secrets.length === 0 ? deleted : order('secret.set', workload, options, { secrets: Object.fromEntries(secrets) })
+        const deleted = names.length > 0 ? await command('secret.delete', workload, options, { names }) : undefined
+        return deleted && secrets.length === 0
+          ? deleted
+          : command('secret.set', workload, options, { secrets: Object.fromEntries(secrets) })
       },
-      list: (workload, options = {}) => order('env.list', workload, options),
+      list: (workload, options = {}) => command('env.list', workload, options),
       async hasSecret(workload, name, value, signal) {
         const sealed = (await stored.shelf.read(workload, signal))[name]
         // One that cannot be opened has to be set again.

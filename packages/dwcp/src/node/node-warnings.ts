@@ -9,14 +9,14 @@ import type { NodeOptions } from './node-options.js'
 
 export interface NodeWarnings extends Disposable {
   list(): readonly Warning[]
-  /** Takes the function that says why this node is not in its group, and looks at once. */
+  /** Takes the function that says why this node is not in its group, and polls it at once. */
   askOfMembership(whyOutside: () => string | undefined): void
-  /** Adds a source of warnings until the result is disposed, and looks at once. */
+  /** Adds a source of warnings until the result is disposed, and polls it at once. */
   add(find: FindProblems): Disposable
 }
 
-const LOOK_MS = 1000
-/** Certificates are read from the disk, so they are looked at only this often while they are in order. */
+const POLL_MS = 1000
+/** Certificates are read from the disk, so they are polled only this often while they are valid. */
 const CREDENTIALS_MS = 10_000
 /** How many problems of one kind a source may list. The node sends them all to each other node. */
 const PER_KIND_MAX = 16
@@ -42,7 +42,7 @@ export function watchWarnings(
   let logged: readonly Warning[] = []
   let timer: Disposable | undefined
   let isDisposed = false
-  const look = (): void => {
+  const poll = (): void => {
     if (isDisposed) return
     const warnings = find()
     for (const warning of warnings) if (!logged.some((one) => isSame(one, warning))) logger.warn({ kind: warning.kind }, warning.message)
@@ -51,21 +51,21 @@ export function watchWarnings(
     if (!isDeepStrictEqual(warnings, logged)) activity.stir()
     logged = warnings
     timer?.[Symbol.dispose]()
-    timer = clock.after(LOOK_MS, look)
+    timer = clock.after(POLL_MS, poll)
   }
-  look()
+  poll()
   return {
     list: () => logged,
     askOfMembership(given) {
       whyOutside = given
-      look()
+      poll()
     },
     add(given) {
       checkFunction('find', given)
       const source = { find: given }
       sources.add(source)
-      look()
-      return disposable(() => void (sources.delete(source) && look()))
+      poll()
+      return disposable(() => void (sources.delete(source) && poll()))
     },
     [Symbol.dispose]() {
       isDisposed = true
@@ -87,8 +87,8 @@ function ask(find: FindProblems): readonly Warning[] {
     return [...new Set(found.map(({ kind }) => kind))].flatMap((kind) => {
       const all = found.filter((one) => one.kind === kind)
       const more = all.length - PER_KIND_MAX
-      const rest = { kind, message: `there are ${more} more problems of the kind ${kind}`, ...(all[0]?.isShared && { isShared: true }) }
-      return more > 0 ? [...all.slice(0, PER_KIND_MAX), rest] : all
+      const summary = { kind, message: `there are ${more} more problems of the kind ${kind}`, ...(all[0]?.isShared && { isShared: true }) }
+      return more > 0 ? [...all.slice(0, PER_KIND_MAX), summary] : all
     })
   } catch (error) {
     return [{ kind: 'check', message: `a check of its health has failed: ${messageOf(error)}` }]

@@ -24,7 +24,7 @@ import { traitsOf } from '../workloads/owned-programs.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
 import type { DrainReport } from './drain-types.js'
-import { fleetOrders } from './fleet-orders.js'
+import { fleetCommands } from './fleet-orders.js'
 import { refuseUnknownOfRun } from './known-options.js'
 import {
   checkDrainOptions,
@@ -54,7 +54,7 @@ interface NodeParts {
   readonly close: () => Promise<void>
 }
 
-/** Puts the public face on the parts of a node. */
+/** Makes the public `DwcpNode` from the parts of a node. */
 export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const { changes, closing, flags, group, kinds, network, room } = context
   const { id } = context.options
@@ -92,7 +92,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     closing.throwIfAborted()
     return call()
   }
-  const orders = fleetOrders(operations)
+  const orders = fleetCommands(operations)
   const isAway = (workload: WorkloadId): boolean => {
     const last = table.location(workload)?.owner ?? view.workloadsOfGone().find((each) => each.id === workload)?.node
     return last !== undefined && !view.isMember(last)
@@ -100,7 +100,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const shards = new ShardOrders({
     starter,
     router: parts.router,
-    orders: fleetOrders(operations, `node:${id}`),
+    orders: fleetCommands(operations, `node:${id}`),
     isAway,
     sourceOf(shard) {
       const told = statuses.published().find((one) => one.id === shard)
@@ -280,18 +280,18 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       const isShutdown = options.shutdownTimeoutMs !== undefined
       const undoing = undone.signal
       using abort = new LinkedAbort(options.signal, isShutdown ? undefined : undoing)
-      const order = { ...options, signal: abort.signal }
-      if (options.prepare) return await new (await import('./drain.js')).Drain(all, order).prepare()
+      const drainOptions = { ...options, signal: abort.signal }
+      if (options.prepare) return await new (await import('./drain.js')).Drain(all, drainOptions).prepare()
       const wasDraining = room.isDraining
       if (isShutdown) room.isHostGoingDown = true
       setDraining(true)
       try {
         const [{ Drain }, { HostShutdown }] = await Promise.all([import('./drain.js'), import('./host-shutdown.js')])
-        const drain = (): Promise<DrainReport> => new Drain(all, order).run()
-        return await (isShutdown ? new HostShutdown(all, order).run(drain) : drain())
+        const drain = (): Promise<DrainReport> => new Drain(all, drainOptions).run()
+        return await (isShutdown ? new HostShutdown(all, drainOptions).run(drain) : drain())
       } catch (error) {
         if (isShutdown) room.isHostGoingDown = false
-        // Whatever was ordered since the undo counts.
+        // A command that has come since the drain was undone stays in force.
         if (!undoing.aborted) setDraining(wasDraining)
         throw error
       }

@@ -6,7 +6,7 @@ import type { JobKind } from '../jobs/job-types.js'
 /** The roles of callers from afar. Each may do all that those before it may. */
 export const ROLES = ['viewer', 'caller', 'deployer', 'admin'] as const
 
-/** What a caller from afar may do: look, call workloads, start and end them, or everything. */
+/** What a caller from afar may do: read, call workloads, start and end them, or everything. */
 export type Role = (typeof ROLES)[number]
 
 /** These options name the caller of an operation and let that caller follow the call. */
@@ -154,7 +154,7 @@ export interface NodeOperations {
   call(name: string, args?: Readonly<Record<string, unknown>>, caller?: OperationCaller): Promise<unknown>
   /** Adds operations until the result is disposed. Other nodes cannot call them. @throws RangeError if a name is taken. */
   add(operations: Readonly<Record<string, AddedOperation>>): Disposable
-  /** Tells of each change that is ordered on this node. Its caller gets the result when the listener is done, which must not throw. */
+  /** Tells of each change that is commanded on this node. Its caller gets the result when the listener is done, which must not throw. */
   onChange(listener: (change: OperationChange) => unknown): Disposable
 }
 

@@ -12,7 +12,7 @@ import { messageParser, Name } from '../links/message-parser.js'
 import type { NodeOptions } from './node-options.js'
 
 /** What a member remembers of the recoveries of its group. */
-export interface RecoveryNote {
+export interface RecoveryRecord {
   readonly cluster: string
   /** The epoch that the last recovery has begun, or was about to begin. */
   readonly epoch: number
@@ -28,7 +28,7 @@ const MAX_BYTES = 1 << 20
 const Sent = v.object({ cluster: Name, epoch: v.pipe(v.number(), v.safeInteger()), lost: v.array(Name) })
 const Stored = v.pipe(v.string(), v.parseJson(), v.object({ ...Sent.entries, voters: v.exactOptional(v.array(Name)) }))
 const Notice = v.pipe(v.string(), v.parseJson(), v.omit(Sent, ['lost']))
-const parseNote = messageParser(Sent)
+const parseRecord = messageParser(Sent)
 
 /**
  * Keeps members that were left out of a recovery from going on as a group of their own, which they could if they were a majority. Each
@@ -36,7 +36,7 @@ const parseNote = messageParser(Sent)
  * for the voters that it does not hear. They then leave the group, and refuse each further start. One whose key is revoked gets no
  * session, and is told with the refusal.
  */
-export class RecoveryNotes {
+export class RecoveryRecords {
   /** Reports each call of a member that was given up and whose key is revoked. */
   readonly returns: Broadcast<NodeId> = new Broadcast()
   readonly #options: NodeOptions
@@ -45,29 +45,29 @@ export class RecoveryNotes {
   readonly #writes = new SerialQueue()
   /** The lost members whose return is in the log. One that is refused calls again and again. */
   readonly #logged = new Set<NodeId>()
-  #note: RecoveryNote | undefined
+  #record: RecoveryRecord | undefined
   #group: Group | undefined
   #tellAll = (): void => undefined
 
-  private constructor(options: NodeOptions, logger: Logger, note: RecoveryNote | undefined) {
+  private constructor(options: NodeOptions, logger: Logger, record: RecoveryRecord | undefined) {
     this.#options = options
     this.#logger = logger
-    this.#note = note
+    this.#record = record
   }
 
   /** @throws `ERR_CORE_NO_MEMBER` if this node was left out */
-  static async open(options: NodeOptions, logger: Logger): Promise<RecoveryNotes> {
+  static async open(options: NodeOptions, logger: Logger): Promise<RecoveryRecords> {
     const path = join(options.dataDirectory, FILE)
     const stored = existsSync(path) ? v.safeParse(Stored, String(await readFileLimited(path, { maxBytes: MAX_BYTES }))) : undefined
     // The survivors tell a member again that it was left out, so a damaged file need not stop the start.
     if (stored?.success === false) logger.warn({ path }, 'the note on the last recovery of the group cannot be read')
-    const note = stored?.success && stored.output.cluster === clusterOf(options.group) ? stored.output : undefined
-    if (note?.lost.includes(options.id)) throw new DwcpError('ERR_CORE_NO_MEMBER', `node ${options.id} ${whyLeftOut(options)}`)
-    return new RecoveryNotes(options, logger, note)
+    const record = stored?.success && stored.output.cluster === clusterOf(options.group) ? stored.output : undefined
+    if (record?.lost.includes(options.id)) throw new DwcpError('ERR_CORE_NO_MEMBER', `node ${options.id} ${whyLeftOut(options)}`)
+    return new RecoveryRecords(options, logger, record)
   }
 
-  get last(): RecoveryNote | undefined {
-    return this.#note
+  get last(): RecoveryRecord | undefined {
+    return this.#record
   }
 
   /** Resolves with the reason when this node has heard that it was left out, and has left its group. It must then be closed. */
@@ -75,10 +75,10 @@ export class RecoveryNotes {
     return this.#leftOut.promise
   }
 
-  /** Stores a note, and passes it on if its recovery has taken place. */
-  async write(note: RecoveryNote): Promise<void> {
-    await this.#writes.run(() => replaceFile(join(this.#options.dataDirectory, FILE), (file) => file.writeFile(JSON.stringify(note))))
-    this.#note = note
+  /** Stores a record, and passes it on if its recovery has taken place. */
+  async write(record: RecoveryRecord): Promise<void> {
+    await this.#writes.run(() => replaceFile(join(this.#options.dataDirectory, FILE), (file) => file.writeFile(JSON.stringify(record))))
+    this.#record = record
     this.#logged.clear()
     this.#tellAll()
   }
@@ -89,15 +89,17 @@ export class RecoveryNotes {
     if (group === undefined) return undefined
     const { epoch, leader } = group.status()
     const members = membersOf(group)
-    const note = this.#note
-    const isLost = note !== undefined && epoch >= note.epoch && note.lost.includes(caller)
+    const record = this.#record
+    const isLost = record !== undefined && epoch >= record.epoch && record.lost.includes(caller)
     // Without a leader, this node may not know who the members are today.
     const isOutside = leader !== undefined && members.includes(group.id) && !members.includes(caller)
     if (isLost) {
       this.#logReturn(caller)
       this.returns.send(caller)
     }
-    return isLost || isOutside ? JSON.stringify({ cluster: clusterOf(this.#options.group), epoch: isLost ? note.epoch : epoch }) : undefined
+    return isLost || isOutside
+      ? JSON.stringify({ cluster: clusterOf(this.#options.group), epoch: isLost ? record.epoch : epoch })
+      : undefined
   }
 
   /** Takes the notice of a node that has refused this one's key. */
@@ -121,13 +123,13 @@ export class RecoveryNotes {
     const closing = new AbortController()
     const linked = new Set<NodeId>()
     const tell = (peer: NodeId): void => {
-      const note = this.#note
-      if (note === undefined || group.status().epoch < note.epoch) return
+      const record = this.#record
+      if (record === undefined || group.status().epoch < record.epoch) return
       // A name may have been added again, with an empty directory.
-      const lost = note.lost.filter((id) => !membersOf(group).includes(id))
+      const lost = record.lost.filter((id) => !membersOf(group).includes(id))
       if (lost.includes(peer)) this.#logReturn(peer)
       if (lost.includes(peer) || membersOf(group).includes(peer))
-        transport.send(peer, CHANNEL, encode({ cluster: note.cluster, epoch: note.epoch, lost }), { class: 'consensus' })
+        transport.send(peer, CHANNEL, encode({ cluster: record.cluster, epoch: record.epoch, lost }), { class: 'consensus' })
     }
     this.#tellAll = () => linked.forEach(tell)
     const report = (error: unknown): void => {
@@ -135,13 +137,13 @@ export class RecoveryNotes {
     }
     const receiver = transport.receive(CHANNEL, (from, bytes) => {
       if (bytes.length === 0) tell(from.nodeId)
-      else this.#receiveNote(group, from, parseNote(bytes)).catch(report)
+      else this.#receiveRecord(group, from, parseRecord(bytes)).catch(report)
     })
     /** The linked nodes that were no members when they connected. A new member connects before it is added. */
     const outsiders = new Set<NodeId>()
     const greet = (peer: NodeId): void => {
       tell(peer)
-      // An empty message asks for the note, which may have come before this node listened for it.
+      // An empty message asks for the record, which may have come before this node listened for it.
       if (membersOf(group).includes(peer)) transport.send(peer, CHANNEL, new Uint8Array(), { class: 'consensus' })
       else outsiders.add(peer)
     }
@@ -170,22 +172,22 @@ export class RecoveryNotes {
     this.#logged.add(peer)
   }
 
-  async #receiveNote(group: Group, from: Principal, note: RecoveryNote | undefined): Promise<void> {
+  async #receiveRecord(group: Group, from: Principal, record: RecoveryRecord | undefined): Promise<void> {
     const { commitIndex, epoch, term } = group.status()
-    if (!isBelieved(group, from) || note?.cluster !== clusterOf(this.#options.group)) return
-    if (!note.lost.includes(group.id)) return note.epoch > (this.#note?.epoch ?? 0) ? this.write(note) : undefined
+    if (!isBelieved(group, from) || record?.cluster !== clusterOf(this.#options.group)) return
+    if (!record.lost.includes(group.id)) return record.epoch > (this.#record?.epoch ?? 0) ? this.write(record) : undefined
     // With an empty directory, this is a new node of the same name.
-    if (epoch >= note.epoch || (term === 0 && commitIndex === 0)) return
-    await this.#leave(group, note)
+    if (epoch >= record.epoch || (term === 0 && commitIndex === 0)) return
+    await this.#leave(group, record)
   }
 
-  /** @param note - Is stored, so that the node refuses each further start. */
-  async #leave(group: Group, note: RecoveryNote | undefined): Promise<void> {
+  /** @param record - Is stored, so that the node refuses each further start. */
+  async #leave(group: Group, record: RecoveryRecord | undefined): Promise<void> {
     this.#group = undefined
     try {
-      await Promise.all([group.close(), note && this.write(note)])
+      await Promise.all([group.close(), record && this.write(record)])
     } finally {
-      this.#leftOut.resolve(note ? whyLeftOut(this.#options) : REMOVED)
+      this.#leftOut.resolve(record ? whyLeftOut(this.#options) : REMOVED)
     }
   }
 }

@@ -59,7 +59,7 @@ import { WorkloadTable } from '../workloads/workload-table.js'
 import type { NodeGroup } from './node-group.js'
 import type { NodeChange, NodeOptions } from './node-options.js'
 import type { NodeWarnings } from './node-warnings.js'
-import type { RecoveryNotes } from './recovery-notes.js'
+import type { RecoveryRecords } from './recovery-notes.js'
 import type { Survivors } from './survivors.js'
 
 /** What all parts of a node are started with. */
@@ -77,7 +77,7 @@ export interface NodeContext {
   readonly activity: Activity
   readonly jobs: JobBook
   readonly diskWatch: DiskWatch
-  readonly recoveries: RecoveryNotes
+  readonly recoveries: RecoveryRecords
   readonly changes: Broadcast<NodeChange>
   /** Aborted with `ERR_CORE_CLOSED` when the node begins to close. */
   readonly closing: AbortSignal
@@ -107,7 +107,7 @@ export interface Runtime extends AsyncDisposable {
   readonly relay: Relay | undefined
   /** Each phase of each migration to another node, and its end, which has no phase. */
   readonly phases: Broadcast<{ readonly workload: WorkloadId; readonly phase: MigrationPhase | undefined }>
-  /** Resolves when the survivors are settled about which no other node has to be asked. */
+  /** Resolves when this node has settled those workloads of an earlier process about which it need not ask another node. */
   readonly adopted: Promise<unknown>
   readonly crashRecovery: CrashRecovery | undefined
   /** The node from which each workload has come. */
@@ -118,7 +118,7 @@ export interface Runtime extends AsyncDisposable {
 
 const DEFAULT_BASELINE_STORE_BYTES = 4 * 1024 ** 3
 /**
- * How long a first migration waits until its link is classified. On a link that is not, the pages would be packed and an image kept,
+ * How long a first migration waits until its link is classified. On a link that is not, the pages would be packed and a shadow copy kept,
  * which slows a fast link down.
  */
 const CLASSIFY_TIMEOUT_MS = 200
@@ -156,7 +156,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     warnings: (workload) => hooks.warningsOf?.(workload),
     declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
   })
-  const noteLoss = (workload: WorkloadId): void => {
+  const recordLoss = (workload: WorkloadId): void => {
     const grant = ownership.known(workload)
     if (grant?.owner !== id) return
     const isCopyLost = table.isDurable(workload) && table.find(workload) === undefined && table.status(workload).status === 'lost'
@@ -265,11 +265,11 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     sources,
     progress: new WeakMap<object, MigrationProgress>(),
   }
-  changes.follow((change) => change.kind === 'workload' && noteLoss(change.workload))
-  for (const workload of crashRecovery?.lost ?? []) noteLoss(workload)
+  changes.follow((change) => change.kind === 'workload' && recordLoss(change.workload))
+  for (const workload of crashRecovery?.lost ?? []) recordLoss(workload)
   // A node that closes before it has reached its group has lost nothing yet.
-  group?.recovered.then(() => group.formerWorkloads.forEach(noteLoss)).catch(() => undefined)
-  const adopted = settleFormerRun(context, parts, journal)
+  group?.recovered.then(() => group.previousWorkloads.forEach(recordLoss)).catch(() => undefined)
+  const adopted = settlePreviousRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
 
   // Migrations are settled first. Then the workloads end that are still here.
@@ -351,7 +351,7 @@ async function openCodec({ clock, isV1, logger, network: { advisor, links }, opt
       logger,
     }),
   )
-  // Only an encoder finds pages in the baselines of other workloads, so whoever asks for that gets it wherever images are kept.
+  // Only an encoder finds pages in the baselines of other workloads, so whoever asks for that gets it wherever shadow copies are kept.
   const pipes: typeof outrunsDeltas =
     sharedBaselines > 0 || encodingChoice === 'profile' ? (peer: NodeId) => encoding.profile(peer, 0) === 'datacenter' : outrunsDeltas
   return {
@@ -377,7 +377,7 @@ async function openBaselines(
 }
 
 /** Adopts the workloads that have outlived an earlier process, and settles what else that process has left open. */
-function settleFormerRun(
+function settlePreviousRun(
   context: NodeContext,
   { crashRecovery, migrator, ownership, table }: Pick<Runtime, 'crashRecovery' | 'migrator' | 'ownership' | 'table'>,
   journal: Journal,
@@ -390,7 +390,7 @@ function settleFormerRun(
   for (const { workload, needs } of survivors.take()) {
     room.restore(workload.id, needs)
     table.add(workload)
-    // Its keepers decide what becomes of it.
+    // The replicator decides what becomes of it.
     if (group !== undefined && workload.replica !== undefined) continue
     adopting.set(
       workload.id,

@@ -56,8 +56,8 @@ export class Scheduler {
   }
 
   /**
-   * Tries the nodes from the best to the worst. Each checks its room itself, since what is known of it here may be a moment old. One that
-   * has a standby comes first, although it may look full by that.
+   * Tries the nodes from the best to the worst. Each checks its free capacity itself, since what is known of it here may be a moment old.
+   * One that has a standby comes first, although it may seem full because of it.
    */
   async onBestNode<T>(
     task: Pick<PlacementRequest, 'from' | 'keepers' | 'workload'> & { readonly needs: Needs; readonly toUntrusted?: boolean },
@@ -75,7 +75,7 @@ export class Scheduler {
       if (group !== undefined) return membersOf(group.group).includes(id) ? undefined : 'it is not in the group'
       return view.metadata(id)?.isInGroup ? 'it is in a group' : undefined
     }
-    // Ends when `chooseNode` throws at the latest, since each turn rules out a node.
+    // Ends when `chooseNode` throws at the latest, since each pass rules out a node.
     for (;;) {
       const whyNot = (id: NodeId): string | undefined => refused.get(id) ?? ruledOut(id)
       const prepared = this.#parts.standbys.status(task.workload)?.to
@@ -97,7 +97,7 @@ export class Scheduler {
   }
 
   /** The other members that could keep a copy of a workload and take it over, the best first. */
-  keeperCandidates(workload: WorkloadId): readonly NodeId[] {
+  replicaCandidates(workload: WorkloadId): readonly NodeId[] {
     const { group, ownership, room, view } = this.#parts
     const members = new Set(group && membersOf(group.group))
     const isLarge = group !== undefined && isLargeGroup(group.group)
@@ -105,7 +105,7 @@ export class Scheduler {
     return chooseKeepers(nodes, room.needsOf(workload), ownership.allKnown(), ownership.known(workload)?.keepers, isLarge)
   }
 
-  /** Why a member is none of those. Undefined if it is one. */
+  /** Why a member is not among the `replicaCandidates`. Undefined if it is. */
   whyNoKeeper(workload: WorkloadId, member: NodeId): string | undefined {
     const { room, view } = this.#parts
     const node = view.member(member)
@@ -174,8 +174,8 @@ export class Scheduler {
     })
   }
 
-  /** Waits a moment for the fleet's news that a workload runs on a node. */
-  async awaitNews(workload: WorkloadId, node: NodeId): Promise<void> {
+  /** Waits a moment for the fleet's update that a workload runs on a node. */
+  async awaitUpdate(workload: WorkloadId, node: NodeId): Promise<void> {
     const { network, view } = this.#parts
     // The target of a move may be about to become a member.
     const isJoining = (): boolean => view.member(node) === undefined && network.greetings.fleets.get(node) === network.fleet

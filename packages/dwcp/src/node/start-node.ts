@@ -51,7 +51,7 @@ import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
 import { prepareProgramParts } from './node-programs.js'
 import { serveRequests } from './node-requests.js'
 import { watchWarnings } from './node-warnings.js'
-import { RecoveryNotes } from './recovery-notes.js'
+import { RecoveryRecords } from './recovery-notes.js'
 import { openRuntime } from './runtime.js'
 import { Survivors } from './survivors.js'
 
@@ -61,7 +61,7 @@ const JOBS_END_MS = 1000
 /**
  * Starts a node: opens its journal, listens, and records the end of what an earlier process of this node ran. What only a peer knows
  * about that is asked in the background until the peer answers. Durable workloads go on from the disk, also in the background. If the
- * start needs room on a full disk, it waits until there is some or `signal` aborts.
+ * start needs space on a full disk, it waits until there is some or `signal` aborts.
  *
  * @example
  * ```ts
@@ -137,7 +137,7 @@ async function openParts(
   const isInUse = (): boolean => options.group !== undefined || room.reserved().length > 0
   const diskWatch = own(new DiskWatch({ dataDirectory, isInUse }))
   await diskWatch.findMounts()
-  const recoveries = await RecoveryNotes.open(options, logger)
+  const recoveries = await RecoveryRecords.open(options, logger)
   const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
   await survivors.find()
   await requireSameNode(options, survivors.names)
@@ -197,8 +197,8 @@ async function openParts(
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, limitsOf, ...(staysWithRaft && { protocol: 'raft' }) }, place))
   if (group) activity.follow(group.group.changes())
-  const formerContacts = chooseFormerContacts(addresses.formerNodes)
-  addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
+  const previousContacts = chooseFormerContacts(addresses.formerNodes)
+  addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...previousContacts], transport.address)
   if (group) own(recoveries.exchange(group.group, transport))
   if (group) own(useMemberLinks(group.group, network, { clock, logger }))
 
@@ -276,7 +276,7 @@ async function openParts(
   opened.jobs = operations.openJobs()
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start({
-    candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
+    candidates: (workload) => fleet.scheduler.replicaCandidates(workload),
     members: () => fleet.view.members(),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
     whyNoKeeper: (workload, peer) => fleet.scheduler.whyNoKeeper(workload, peer),
@@ -292,15 +292,15 @@ async function openParts(
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
   network.links.watchSessions(transport)
-  await Promise.all([fleet.join(addresses.formerNodes, formerContacts), runtime.adopted])
+  await Promise.all([fleet.join(addresses.formerNodes, previousContacts), runtime.adopted])
   // A group knows of a workload whose node is away. Without one, a call to it would be told that there is none.
   const away = (): readonly WorkloadId[] => (group ? [] : fleet.view.durableAway().filter((workload) => !runtime.table.has(workload)))
   // Only now can a call to another workload find it in the fleet.
   const restored = untilRestored.bind(undefined, context)
   const effects = { restored, options, router, rules, away, closing, clock, logger }
   own(runtime.table.programs.attend((program) => void runEffects(program, effects)))
-  const give = (order: string, workload: WorkloadId): Promise<unknown> =>
-    operations.call(order, { workload, isDeclared: true }, { signal: closing, user: `node:${node.id}` })
+  const give = (command: string, workload: WorkloadId): Promise<unknown> =>
+    operations.call(command, { workload, isDeclared: true }, { signal: closing, user: `node:${node.id}` })
   const reviewStop = followDeclaredStops({ ...context, table: runtime.table, give })
   context.changes.follow((change) => change.kind === 'workload' && reviewStop(change.workload))
   programs.env.machinesBehind.follow((workload) => fleet.wanted.expectSecrets(workload))

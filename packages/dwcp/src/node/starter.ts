@@ -73,17 +73,17 @@ export class Starter {
     // Another node may have what this one lacks.
     const inspecting = this.#inspect(given)
     const launch = await inspecting.catch(() => given)
-    const home = await disks.homeOf(launch, isAuto ? undefined : on)
-    const target = home === undefined || (on === undefined && home === this.#self) ? on : home
+    const diskHolder = await disks.homeOf(launch, isAuto ? undefined : on)
+    const target = diskHolder === undefined || (on === undefined && diskHolder === this.#self) ? on : diskHolder
     if ((target ?? this.#self) === this.#self) await inspecting
     // Nodes that know each other only as peers could always use the same names, and programs rely on that.
     const asksFleet = on !== undefined || (id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined))
     const start = async (each: Launch): Promise<StartedWorkload> => {
       await this.#settleDoubt(each.workload, signal)
-      if (home !== undefined && target === home && target !== on)
+      if (diskHolder !== undefined && target === diskHolder && target !== on)
         return {
-          ...(await this.#runOn(home, each, signal)),
-          placement: { node: home, reason: `${home} has its newest disks`, refused: {} },
+          ...(await this.#runOn(diskHolder, each, signal)),
+          placement: { node: diskHolder, reason: `${diskHolder} has its newest disks`, refused: {} },
         }
       if (on !== undefined) return this.#runOn(on, each, signal)
       await this.#parts.scheduler.requireDomain(each, this.#self)
@@ -153,13 +153,13 @@ export class Starter {
     const { workload, needs } = launch
     if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
-    // A workload that is off is opened only to leave, so it needs neither room nor the right to be here.
+    // A workload that is off is opened only to leave, so it needs neither capacity nor the right to be here.
     if (!launch.isOff) await this.#parts.scheduler.requireAllowed(workload, this.#self, signal)
     closing.throwIfAborted()
     await table.endIfFinished(workload)
     await disks.freeName(launch)
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
-    // The orders on a workload with disks start it themselves.
+    // The commands to a workload with disks start it themselves.
     if (launch.hasDisks === undefined && !launch.isOff && !table.has(workload))
       await this.#parts.uids.untilUnpinned(workload, signal ?? closing)
     if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
@@ -182,7 +182,7 @@ export class Starter {
         if (driver.disks) await disks.local.read(workload).catch(() => undefined)
         throw error
       }
-      // The status has the uid of the disks. Best effort: the next look reads them again.
+      // The status has the uid of the disks. Best effort: the next scan reads them again.
       if (driver.disks) await disks.local.read(workload).catch(() => undefined)
       return table.status(workload)
     }
@@ -201,7 +201,7 @@ export class Starter {
     const { closing, disks, ownership, rules, statuses } = this.#parts
     if (isOff) return
     if (fields['isCheckpoint'] === true) return this.#requireNoLeftover(workload)
-    // The choice of disks decides about a machine that has had some, and knows the orders that give them up.
+    // The choice of disks decides about a machine that has had some, and knows the commands that give them up.
     if (hasDisks && (fields['useDisks'] !== undefined || rules.hadDisks(workload) || disks.heardOf(workload).all.length > 0)) return
     const isLost = (): boolean => statuses.lost(workload).length > 0
     // This member may not have heard of a burial yet.
@@ -235,7 +235,7 @@ export class Starter {
         throw error
       })
     const epoch = v.parse(Epoch, await launches.send(launch, { to: node, signal }, call))
-    await this.#parts.scheduler.awaitNews(workload, node)
+    await this.#parts.scheduler.awaitUpdate(workload, node)
     const address = network.peers.lookup(node)[0]
     const published = view.holders(workload).find((one) => one.node === node)
     const lack = published?.status === 'degraded' && {

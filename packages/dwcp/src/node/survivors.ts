@@ -24,7 +24,7 @@ const MAX_FILE_BYTES = 16 << 20
 const StoredSchema = v.pipe(v.string(), v.parseJson(), v.array(v.tuple([v.string(), NeedsSchema])))
 
 /**
- * Finds the workloads that have outlived an earlier process, and notes in a file those that would outlive this one. The file has their
+ * Finds the workloads that have outlived an earlier process, and records in a file those that would outlive this one. The file has their
  * needs, and keeps a node that lacks their driver from calling them lost while they run.
  */
 export class Survivors implements AsyncDisposable {

@@ -11,7 +11,7 @@ const CHANNEL = 'dwcp.called.1'
 const TELL_EVERY_MS = 1_000
 
 /**
- * Reports to the keepers what they would otherwise have to poll for, so that sleeping workloads need no heartbeats.
+ * Reports to the replicator what it would otherwise have to poll for, so that sleeping workloads need no heartbeats.
  *
  * @returns what to call when a client that has got no answer looks for a workload.
  */
@@ -24,11 +24,11 @@ export function watchSleepers(
   const review = (): void => durable.current?.keepers?.review()
   if (group !== undefined) {
     const followMembers = async (): Promise<void> => {
-      let former = ''
+      let previous = ''
       for await (const _ of group.group.changes()) {
         const members = membersOf(group.group).join()
-        if (members !== former) review()
-        former = members
+        if (members !== previous) review()
+        previous = members
       }
     }
     const followRules = async (): Promise<void> => {
@@ -40,7 +40,7 @@ export function watchSleepers(
     const known = new Map<NodeId, object>()
     view.changes.follow(({ kind, node }) => {
       if (kind !== 'nodes') return
-      // Each start changes a node's free room, which matters only to a workload that lacks a replica, and that one does not rest.
+      // Each start changes a node's free capacity, which matters only to a workload that lacks a replica, and that one is not idle.
       const now = { ...view.metadata(node), free: undefined, isAlive: view.isAlive(node), isMember: view.isMember(node) }
       if (!isDeepStrictEqual(now, known.get(node))) review()
       setBounded(known, node, now)

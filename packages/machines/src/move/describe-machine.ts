@@ -10,7 +10,7 @@ import type { QemuProcess } from '../qemu/qemu-process.js'
 import { regionOf } from '../qemu/stream/stream-format.js'
 import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
 
-/** A running machine as its target is told of it, with what its export must keep to. */
+/** The description of a running machine for its target, and the drives and states that its export must keep to. */
 export interface Description extends Pick<WorkloadManifest, 'regions' | 'requires'> {
   readonly memory: Region
   readonly drives: readonly Drive[]
@@ -37,8 +37,8 @@ export async function describeMachine(qemu: QemuProcess, files: MachineFiles, re
   const states = knownStates(disks)
   const memory = regionOf(Math.ceil(hardware.memoryBytes / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES)
   const regions = [memory, ...disks.map(({ sizeBytes }) => ({ ...regionOf(sizeBytes), image: false as const }))]
-  const room = [['room whole', `${firstPassBytes(disks, undefined)}`]]
-  for (const state of states) room.push([`room ${state}`, `${await dataBytesSince(qemu, disks, state)}`])
+  const space = [['room whole', `${firstPassBytes(disks, undefined)}`]]
+  for (const state of states) space.push([`room ${state}`, `${await dataBytesSince(qemu, disks, state)}`])
   const requires = {
     definition: definition.name,
     run,
@@ -47,7 +47,7 @@ export async function describeMachine(qemu: QemuProcess, files: MachineFiles, re
     ...paddingRequirements(definition),
     ...hardwareRequirements(hardware),
     ...mediaRequirements(media),
-    ...Object.fromEntries(room),
+    ...Object.fromEntries(space),
   }
   return { regions, requires, memory, drives, knownStates: states }
 }

@@ -5,7 +5,7 @@ import type { QemuProcess } from '../qemu/qemu-process.js'
 /** The first address of the guest above the ROMs of a PC. The main memory begins at 0, and has this address at the same offset. */
 const PROBED_ADDRESS = 1 << 20
 
-// QEMU inherits the cgroup of its node.
+// The node's free memory is also QEMU's, since that inherits the node's cgroup.
 export { freeMemoryBytes } from '@dwcp/base'
 
 /** Finds the block of the main memory in QEMU's own process. */

@@ -1,7 +1,7 @@
 import { MachineSite } from '../qemu/machine-site.js'
 import { BaselineFiles } from './reuse/baseline-files.js'
 
-/** A site that machines move to and from. It also keeps the memory of those that have left, for their way back. */
+/** The directories of a node's machines, with the baselines of those that have left, for their way back. */
 export class MoveSite extends MachineSite {
   readonly baselines: BaselineFiles
 

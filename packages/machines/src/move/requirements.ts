@@ -56,7 +56,7 @@ export async function requirementsOf(definition: MachineDefinition, bases?: read
   return { ...all, ...durableRequirements(definition) }
 }
 
-/** A name that is the disk's index is the same as none, which is all that earlier versions know. */
+/** A name that is the disk's index is left out, since it means the same as none. */
 function diskText({ name, role, size }: MachineDefinition['disks'][number], index: number): string {
   return role ?? sizeText(size) + ((name ?? `${index}`) === `${index}` ? '' : ` as ${name}`)
 }

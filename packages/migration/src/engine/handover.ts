@@ -58,7 +58,7 @@ export class Handover {
 
   /**
    * Waits until the target runs a durable workload. That is never taken back, since the target has it on its disk. The copy here is
-   * released at once, because the target's first answer may have to wait for this node as a keeper.
+   * released at once, because the target's first answer may have to wait for this node as a replica.
    */
   async leaveDurable(moved: Grant): Promise<void> {
     this.#notify('starting')

@@ -44,7 +44,7 @@ export interface IncomingParts {
   readonly from: NodeId
   readonly manifest: WorkloadManifest
   readonly target: DurableArrivalTarget
-  /** The migration takes it over. */
+  /** The target's end of the pipe, which the migration disposes of. */
   readonly pipe?: PipeReceiver | undefined
   readonly isStandby?: boolean
 }
@@ -62,7 +62,7 @@ export class IncomingMigration {
   /** Settles together with `outcome`. */
   readonly finished: Promise<void>
   readonly manifest: WorkloadManifest
-  /** Whether its move has yet to be ordered. Such a one never gets a whole state, and so can never run. */
+  /** Whether the source has yet to get the command to move. A standby never receives a whole state, and so it can never run. */
   isStandby: boolean
   readonly #context: MigrationContext
   readonly #target: DurableArrivalTarget
@@ -142,7 +142,7 @@ export class IncomingMigration {
       if (!this.#isOver) await this.#target.sync?.()
     } catch (error) {
       if (!isDwcpError(error) || error.retryable) throw error
-      // A source goes on after any answer, so the rejection of its state must reach it first.
+      // A source goes on after any answer to `sync`, so the rejection of its state must reach it first.
       this.cancel(error)
       await this.finished
       throw error
@@ -172,7 +172,7 @@ export class IncomingMigration {
         using _call = this.#callDriver()
         yield chunk
       }
-      // V8 would collect all garbage for each 64 MiB of these.
+      // The buffers are freed here, since V8 would run a full garbage collection for each 64 MiB of them.
       const borrowed = target.borrowsPages ? chunks.flatMap((chunk) => (chunk.kind === 'pages' ? [chunk.bytes, frame] : [])) : []
       for (const bytes of borrowed) if (bytes.length > 0) releaseBody(bytes)
       this.#takenFrames++
@@ -194,7 +194,7 @@ export class IncomingMigration {
       if (!(await this.#verified.promise))
         throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${workload} was granted before its state was verified`)
       activation = this.#activate(grant)
-      // An early start awaits it, unless it fails before.
+      // `startEarly` awaits the activation, unless it fails before that.
       activation.catch(() => undefined)
       active = this.#target.startEarly ? { ...grant, active: true } : await activation
     } catch (error) {
@@ -305,7 +305,7 @@ function reasonOf(error: unknown): string {
 /** The longest first frame, which holds the name of the migration. */
 const MAX_HEADER_BYTES = 256
 
-/** What a state stream is passed to. */
+/** The migration or the prefetch that reads a state stream. */
 export type StateReceiver = Pick<IncomingMigration, 'heard' | 'receive'>
 
 /** Passes an incoming state stream to the migration that its first frame names. */

@@ -32,7 +32,7 @@ import { PipeReceiver } from './pipe-receiver.js'
 import { UninformedSources } from './uninformed-sources.js'
 import { tellWhereabouts } from './workload-location.js'
 
-/** What a source wants to send. A prefetch takes no room, since nothing of it runs. */
+/** What a source wants to send. A prefetch reserves no capacity, since nothing of it runs. */
 export interface Arrival {
   readonly manifest: WorkloadManifest
   readonly isPrefetch: boolean
@@ -240,7 +240,7 @@ export class IncomingMigrations {
     })
   }
 
-  /** Checks that this node may receive a workload, and keeps others of its name out while `prepare` runs. */
+  /** Checks that this node may receive a workload, and refuses other migrations of the same name while `prepare` runs. */
   async #admit<T>(
     { isStandby, migration }: Pick<Preparing, 'isStandby' | 'migration'>,
     arrival: Arrival,
@@ -249,9 +249,9 @@ export class IncomingMigrations {
     const { closing, drivers, ownership, limits, self } = this.#context
     const { kind, workload } = arrival.manifest
     const from = arrival.principal.nodeId
-    // Its source has given it up, and has not waited until it is freed.
-    const former = this.#incoming.get(workload) ?? this.#preparing.get(workload)
-    if (former?.isStandby && former.from === from) await this.dropStandbys(`${from} sends it anew`, workload)
+    // The source may have given up a standby of this workload, without waiting until this node has freed it.
+    const previous = this.#incoming.get(workload) ?? this.#preparing.get(workload)
+    if (previous?.isStandby && previous.from === from) await this.dropStandbys(`${from} sends it anew`, workload)
     // An outgoing migration that is not settled still has its paused copy here. That one must be gone before the workload may come
     // back.
     if (this.#options.isLeaving(workload))
@@ -292,7 +292,7 @@ export class IncomingMigrations {
       abort.signal.throwIfAborted()
       return await prepare(driver, abort.signal)
     } catch (cause) {
-      // Any of several small records may meet this, whatever room the workload itself needs.
+      // A full disk can fail any of several small writes, however little space the workload itself needs.
       if (!isSystemError(cause, 'ENOSPC', 'EDQUOT')) throw cause
       throw new DwcpError('ERR_MIGRATION_REFUSED', `the disk of ${self} is full: make room in its data directory`, { cause })
     } finally {

@@ -7,7 +7,7 @@ import { sendReplies } from './replies.js'
 
 interface PrefetchParts extends Omit<IncomingParts, 'isStandby' | 'pipe' | 'target'> {
   readonly name: Digest
-  /** Undefined if the codec's baseline is all that is kept. */
+  /** The driver's target, which is undefined if only the codec keeps a baseline. */
   readonly target: WorkloadTarget | undefined
 }
 
@@ -21,7 +21,7 @@ export class IncomingPrefetch {
   readonly #parts: PrefetchParts
   readonly #abort = new AbortController()
   readonly #over = Promise.withResolvers<void>()
-  /** Runs only until the state begins to come. A prefetch gives way to all other traffic, so it may be silent for long. */
+  /** The idle timeout runs only until the state begins to come. A prefetch gives way to all other traffic, so it may be silent for long. */
   readonly #idleTimer: Disposable
   #isReceiving = false
 

@@ -27,7 +27,7 @@ export class InterruptedMigration {
     const { ownership, self } = this.#context
     const workload = this.#workload
     const grant = await this.#untilKnown(() => ownership.current(workload.id))
-    // A durable workload of this name is another one, since those do not outlive their node.
+    // If the record is that of a durable workload, it is about another workload of the same name, since this one is not durable.
     if (grant === undefined || grant.ended !== undefined || grant.keepers !== undefined) return workload.close()
     if (grant.owner !== self) return this.#finishHandover(grant)
     return grant.active || (await this.#finishTakingBack(grant)) ? workload.resume() : workload.close()
@@ -40,9 +40,9 @@ export class InterruptedMigration {
     try {
       if (!moved.active) await handover.waitForStart(moved)
     } catch (error) {
-      // It was taken back and runs here, or it has ended and was released.
+      // The workload was taken back and runs here, or it has ended and was released.
       if (isDwcpError(error, 'ERR_MIGRATION_TARGET_FAILED') || isDwcpError(error, 'ERR_MIGRATION_LOST')) return
-      // Another node gave it to its owner, so this is what was left of an incoming migration.
+      // Another node gave the workload to its owner, so the copy here is the remainder of an incoming migration.
       if (!isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) throw error
     }
     await handover.release(moved)

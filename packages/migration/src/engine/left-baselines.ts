@@ -5,7 +5,7 @@ import type { Clock, LeftMemory, Logger, NodeId, Region, StateCodec, Workload } 
 import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
 
 const MAX_THREADS = 4
-/** A baseline that is a file waits so long. It would compete with the first answers of its workload, and with the other moves of a drain. */
+/** How long writing a baseline file is put off. It would compete with the workload's first answers, and with the other moves of a drain. */
 const FILE_DELAY_MS = 1_000
 const MAY_NOT_READ =
   "This node may not read the workload's process. Yama forbids that after a restart of the node, unless it has CAP_SYS_PTRACE, and so may a filter of system calls"
@@ -19,14 +19,14 @@ interface BaselineContext {
 
 interface Departure {
   readonly workload: Workload
-  /** Undefined if the target is on this host. */
+  /** The target, which is undefined if it is on this host. */
   readonly link: NodeId | undefined
   readonly regions: readonly Region[]
   /** Resolves to whether the workload runs on its target. */
   readonly hasLeft: Promise<boolean>
 }
 
-/** The baselines that are being made of workloads that have left, if the encoder has made none. No migration waits for its own. */
+/** Makes the baselines of workloads that have left, where the encoder has made none. No migration waits for its own baseline. */
 export class LeftBaselines {
   readonly #context: BaselineContext
   readonly #making = new Map<string, { readonly made: Promise<unknown>; readonly needed: AbortController }>()
@@ -52,7 +52,7 @@ export class LeftBaselines {
     void making.made.then(() => this.#making.get(id) === making && this.#making.delete(id))
   }
 
-  /** Resolves when no baseline of this workload is being made. One that waits begins at once. */
+  /** Resolves when no baseline of this workload is being made. A baseline that was put off is begun at once. */
   async made(workload: string): Promise<void> {
     const making = this.#making.get(workload)
     making?.needed.abort()

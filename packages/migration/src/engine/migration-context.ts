@@ -40,7 +40,7 @@ export interface MigrationContext {
   readonly usesPipe: (peer: NodeId, isWayBack?: boolean, hasReplica?: boolean) => boolean
   /** See `MigratorOptions.rateOf`. */
   readonly rateOf: (peer: NodeId) => number | undefined
-  /** The node from which each workload has come through a pipe. */
+  /** For each workload that has arrived through a pipe, the node that it has come from. */
   readonly pipedFrom: WeakMap<object, NodeId>
   readonly leftBaselines: LeftBaselines
   readonly replies: AwaitedReplies
@@ -66,7 +66,7 @@ export interface MigrationLimits {
   readonly maxArrivals: number
   /** The most standbys that this node keeps for others. They do not count as arrivals. @defaultValue 64 */
   readonly maxStandbys?: number
-  /** How long a prepared move waits for its order. @defaultValue 600000 */
+  /** How long a prepared move waits for the command to move. @defaultValue 600000 */
   readonly standbyMs?: number
   /** This node drops the standbys that it keeps when its host has less memory free. @defaultValue 134217728 */
   readonly standbySpareBytes?: number

@@ -4,9 +4,9 @@ import * as v from 'valibot'
 
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
-  /** With `standby`, the move has not been ordered yet. The target takes its last round only after `adopt`. */
+  /** With `standby`, the source has yet to get the command to move. The target takes its last round only after `adopt`. */
   | { readonly question: 'prepare' | 'standby'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
-  /** The move of a standby has been ordered. The target decides again whether it accepts the workload. */
+  /** The source of a standby has got the command to move. The target decides again whether it accepts the workload. */
   | { readonly question: 'adopt'; readonly migration: string }
   /** Gets the answer to `prepare` ahead of time, when a refusal has become unlikely. */
   | { readonly question: 'preview'; readonly migration: string }
@@ -139,7 +139,7 @@ export const parseOutcome: Parser<Outcome> = parserOf(
     v.strictObject({ outcome: v.literal('lost'), reason: Reason }),
   ]),
 )
-/** Undefined if the node did not say: its answer is then an empty map. */
+/** Returns undefined if the node does not say, in which case its answer is an empty map. */
 export const parseWhereabouts: Parser<Whereabouts> = parserOf(v.object({ owner: Name, epoch: Count, ended: v.exactOptional(Reason) }))
 
 /** The first frame of the state stream names the migration it belongs to. */

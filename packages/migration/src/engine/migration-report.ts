@@ -76,8 +76,8 @@ export interface MigrationReport {
   /** How many connections of their own carried the pages, each with a native thread. Absent if they went through the session. */
   readonly lanes?: number
   /**
-   * Present if the move was prepared: what had been sent before its order. The byte counts above include that, while `totalMs` and
-   * `rounds` begin at the order.
+   * Present if the move was prepared: what had been sent before the command to move. The byte counts above include that, while `totalMs`
+   * and `rounds` begin at that command.
    */
   readonly prepared?: { readonly rawBytes: number; readonly wireBytes: number }
 }

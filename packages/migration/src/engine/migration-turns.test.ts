@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { TurnsByTarget } from './migration-turns.ts'
+import { SlotsByTarget } from './migration-turns.ts'
 
 const { signal } = new AbortController()
 
 test('two workloads stand still at once on their way to one target, and the next one hears that it had to wait', async () => {
-  const targets = new TurnsByTarget()
+  const targets = new SlotsByTarget()
   const departures = Array.from({ length: 4 }, () => targets.to('b'))
   for (const each of departures) await each.waitToBegin(signal)
   for (const each of departures) each.prepared()
@@ -33,7 +33,7 @@ test('two workloads stand still at once on their way to one target, and the next
 })
 
 test('four workloads with warm standbys stand still at once, and the fifth waits', async () => {
-  const targets = new TurnsByTarget()
+  const targets = new SlotsByTarget()
   const departures = Array.from({ length: 5 }, () => targets.to('b'))
   const waits = departures.map((each) => each.waitToStop(signal, true))
   departures[0]?.[Symbol.dispose]()
@@ -41,7 +41,7 @@ test('four workloads with warm standbys stand still at once, and the fifth waits
 })
 
 test('the seventeenth waits to leave, and who gives up waiting is passed over', async () => {
-  const targets = new TurnsByTarget()
+  const targets = new SlotsByTarget()
   const leaving = Array.from({ length: 16 }, () => targets.to('b'))
   for (const each of leaving) await each.waitToBegin(signal)
   const abort = new AbortController()
@@ -54,7 +54,7 @@ test('the seventeenth waits to leave, and who gives up waiting is passed over', 
 })
 
 test('nothing is stopped while the target makes a place for another one, and none is made while something is stopped', async () => {
-  const targets = new TurnsByTarget()
+  const targets = new SlotsByTarget()
   const first = targets.to('b')
   const second = targets.to('b')
   const third = targets.to('b')

@@ -8,8 +8,8 @@ const MAX_STOPPED = 2
 /** The same for workloads whose standbys have caught up, and whose last rounds are therefore small. */
 const MAX_STOPPED_WARM = 4
 
-/** The turns of one outgoing migration. Disposing of it passes them on to others. */
-export interface MigrationTurns extends Disposable {
+/** The slots of one outgoing migration. Disposing of it passes them on to others. */
+export interface MigrationSlots extends Disposable {
   /** Resolves when the target may be asked to prepare. */
   waitToBegin(signal: AbortSignal): Promise<void>
   /** Call this when the target has prepared and has begun to receive state. */
@@ -31,17 +31,17 @@ interface Migration {
  * Keeps the pauses of workloads short that migrate to the same node. Few are stopped at the same time, and none while the target
  * prepares for others, which takes it much longer than the last round of a stopped one.
  */
-export class TurnsByTarget {
-  readonly #targets = new Map<NodeId, TargetTurns>()
+export class SlotsByTarget {
+  readonly #targets = new Map<NodeId, TargetSlots>()
 
-  to(node: NodeId): MigrationTurns {
-    const target = this.#targets.get(node) ?? new TargetTurns(() => this.#targets.delete(node))
+  to(node: NodeId): MigrationSlots {
+    const target = this.#targets.get(node) ?? new TargetSlots(() => this.#targets.delete(node))
     this.#targets.set(node, target)
     return target.newMigration()
   }
 }
 
-class TargetTurns {
+class TargetSlots {
   readonly #onUnused: () => void
   /** Workloads stop before new migrations begin, so that those under way finish first. */
   readonly #migrating: Semaphore<Migration> = new Semaphore(() =>
@@ -57,7 +57,7 @@ class TargetTurns {
     this.#onUnused = onUnused
   }
 
-  newMigration(): MigrationTurns {
+  newMigration(): MigrationSlots {
     const migration: Migration = { isPrepared: false, isWarm: false }
     let isOver = false
     this.#migrations++

@@ -26,7 +26,7 @@ import { checkMigrateOptions, resolveLimits } from './migration-arguments.js'
 import { type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport, PrefetchOptions, PrefetchReport, PreparedMove } from './migration-report.js'
-import { TurnsByTarget } from './migration-turns.js'
+import { SlotsByTarget } from './migration-turns.js'
 import { OutgoingMigration } from './outgoing-migration.js'
 import { sendPrefetch } from './outgoing-prefetch.js'
 import { OutgoingStandby } from './outgoing-standby.js'
@@ -67,7 +67,10 @@ export interface MigratorOptions {
    * with them much of its memory, so that a pipe pays on slower links too. @defaultValue to no peer
    */
   readonly usesPipe?: (peer: NodeId, isWayBack?: boolean, hasReplica?: boolean) => boolean
-  /** The bytes a second that the link to a peer carries, by which a driver decides what is worth looking for. @defaultValue not known */
+  /**
+   * The bytes a second that the link to a peer carries, by which a driver decides whether it is worth searching the target's files.
+   * @defaultValue not known
+   */
   readonly rateOf?: (peer: NodeId) => number | undefined
   readonly clock?: Clock
   readonly logger?: Logger
@@ -147,9 +150,9 @@ export function createMigrator(options: MigratorOptions): Migrator {
   const outgoing = new Map<WorkloadId, OutgoingMigration | InterruptedMigration>()
   const prefetches = new Map<WorkloadId, { readonly abort: AbortController; readonly settled: Promise<unknown> }>()
   const standbys = new Map<WorkloadId, { readonly standby: OutgoingStandby; readonly migration: OutgoingMigration }>()
-  const turns = new TurnsByTarget()
+  const slots = new SlotsByTarget()
   const closing = new AbortController()
-  // Each migration and each question adds a listener, so that any number of them is right.
+  // Each migration and each question adds a listener, so a large number of them is no leak.
   setMaxListeners(0, closing.signal)
   const requestClient = createRequestClient({
     transport,
@@ -238,12 +241,12 @@ export function createMigrator(options: MigratorOptions): Migrator {
         }
         const prefetch = prefetches.get(id)
         prefetch?.abort.abort(new DwcpError('ERR_MIGRATION_CANCELLED', `the prefetch has ended, since ${id} is migrating to ${to}`))
-        const order = { options: migrateOptions, turns: turns.to(to), onPhase }
+        const command = { options: migrateOptions, slots: slots.to(to), onPhase }
         const prepared = standbys.get(id)
-        const adopted = prepared?.migration.to === to && prepared.migration.adopt(workload, order) ? prepared.migration : undefined
+        const adopted = prepared?.migration.to === to && prepared.migration.adopt(workload, command) ? prepared.migration : undefined
         prepared?.standby.end(`it is migrating to ${to}`, 'moved')
-        const formerExport = prefetch?.settled ?? prepared?.standby.ended.promise
-        const migration = adopted ?? new OutgoingMigration(context, { ...order, workload, to, formerExport })
+        const previousExport = prefetch?.settled ?? prepared?.standby.ended.promise
+        const migration = adopted ?? new OutgoingMigration(context, { ...command, workload, to, previousExport })
         outgoing.set(id, migration)
         report(id, migration.phase)
         const listener = onAbort(signal, giveUp)
@@ -284,9 +287,9 @@ export function createMigrator(options: MigratorOptions): Migrator {
       if (prefetches.has(id) || standbys.has(id))
         throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${id} is being prefetched or prepared already`, { retryable: true, details })
       const standby = new OutgoingStandby(context, id, signal)
-      // Until its order it takes no turn, for which other moves would wait.
-      const order = { options: withoutUndefined({ onProgress }), turns: new TurnsByTarget().to(to), onPhase: () => undefined }
-      const migration = new OutgoingMigration(context, { ...order, workload, to, standby })
+      // Until the command to move, a standby takes no slot for which other moves would wait.
+      const command = { options: withoutUndefined({ onProgress }), slots: new SlotsByTarget().to(to), onPhase: () => undefined }
+      const migration = new OutgoingMigration(context, { ...command, workload, to, standby })
       // The caller learns of a failure from `ended`, or else from the `migrate` that has adopted it.
       migration.settled.catch(() => undefined)
       standbys.set(id, { standby, migration })

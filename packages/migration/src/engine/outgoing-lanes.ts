@@ -12,9 +12,9 @@ interface WantedLanes {
   readonly migration: string
 }
 
-/** The session carries a smaller workload in less time than lanes take to open. */
+/** The smallest workload that gets lanes. The session carries a smaller one in less time than lanes take to open. */
 const LEAST_BYTES = 8 << 20
-/** One lane packs enough for this rate. Further ones would keep the queue of a slow link full, in which the guest's answers wait too. */
+/** The rate that one lane can pack. Further lanes would fill the queue of a slow link, in which the guest's answers wait too. */
 const LANE_BYTES_PER_SECOND = 25e6
 
 /** The lanes of one migration. They are opened while the target prepares, if the link is known by then. */
@@ -32,7 +32,7 @@ export class OutgoingLanes implements Disposable {
   constructor(context: MigrationContext, wanted: WantedLanes, classified: Promise<unknown>) {
     this.#context = context
     this.#wanted = wanted
-    // `take` tells of a failure, since a target that takes no lanes refuses them too.
+    // Only `take` logs a failure, since a target that has no pipe refuses the lanes too.
     this.opensEarly = classified.then(async () => !this.#isOver && (await this.#open()) !== undefined).catch(() => false)
   }
 

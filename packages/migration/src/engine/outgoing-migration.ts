@@ -15,7 +15,7 @@ import { Handover } from './handover.js'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { isDurable } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
-import type { MigrationTurns } from './migration-turns.js'
+import type { MigrationSlots } from './migration-turns.js'
 import { OutgoingLanes } from './outgoing-lanes.js'
 import type { OutgoingStandby } from './outgoing-standby.js'
 import { PipeSender } from './pipe-sender.js'
@@ -30,19 +30,19 @@ const STARTED_BYTES = 1024 * 1024
 /** The failures of a pipe that the session does not share: a lane has broken or damaged a frame, or the target cannot use it. */
 const PIPE_FAILURES: readonly string[] = ['ERR_MIGRATION_PIPE', 'ERR_NATIVE_PEER_LOST', 'ERR_NATIVE_CORRUPT', 'ERR_NATIVE_UNAVAILABLE']
 
-/** Who has asked for a migration, and on which terms. */
-export interface MigrationOrder {
+/** The command to move a workload: its options, its slots at the target, and who follows its phases. */
+export interface MoveCommand {
   readonly options: MigrateOptions
-  readonly turns: MigrationTurns
+  readonly slots: MigrationSlots
   readonly onPhase: (phase: MigrationPhase) => void
 }
 
-export interface OutgoingMigrationParts extends MigrationOrder {
+export interface OutgoingMigrationParts extends MoveCommand {
   readonly workload: Workload
   readonly to: NodeId
   /** Settles when the prefetch that this migration has cancelled is over, since a workload has one export at a time. */
-  readonly formerExport?: Promise<unknown> | undefined
-  /** Present if the move is only prepared. It is ordered by `adopt`. */
+  readonly previousExport?: Promise<unknown> | undefined
+  /** Present if the move is only prepared. `adopt` then gives it the command to move. */
   readonly standby?: OutgoingStandby | undefined
 }
 
@@ -59,7 +59,7 @@ export class OutgoingMigration {
   readonly #hasLeft = Promise.withResolvers<boolean>()
   #sender: StateSender | undefined
   #hold: StandbyHold | undefined
-  /** Present once a standby has been ordered. */
+  /** What had been sent when a standby got the command to move, and the driver's checks of that command. */
   #adoption: (Required<Pick<MigrationReport, 'prepared'>> & { readonly checked: Promise<void> }) | undefined
   #manifest: Promise<WorkloadManifest> | undefined
 
@@ -73,17 +73,17 @@ export class OutgoingMigration {
     this.settled = this.#run()
   }
 
-  /** Orders the move of a standby. @returns false if it is none, or has not begun or is ending */
-  adopt(workload: Workload, order: MigrationOrder): boolean {
+  /** Gives a standby the command to move. @returns false if this migration is no standby, or if that has not begun or is ending */
+  adopt(workload: Workload, command: MoveCommand): boolean {
     const { standby } = this.#parts
     if (!standby || standby.signal.aborted || !this.#hold || !this.#manifest || workload !== this.#parts.workload) return false
     const { rawBytes = 0, wireBytes = 0 } = this.#sender?.progress ?? {}
     this.#adoption = { prepared: { rawBytes, wireBytes }, checked: this.#hold.adopt(this.#manifest) }
-    // The end of the round tells of a failure.
+    // `#checkCommand` reports a failure at the end of the round.
     this.#adoption.checked.catch(() => undefined)
-    this.#parts = { ...this.#parts, ...order }
+    this.#parts = { ...this.#parts, ...command }
     this.#startedMs = this.#context.clock.monotonicMs()
-    standby.order(order.options.signal)
+    standby.takeCommand(command.options.signal)
     return true
   }
 
@@ -97,7 +97,7 @@ export class OutgoingMigration {
   }
 
   async #run(): Promise<MigrationReport> {
-    using _turns = disposable(() => this.#parts.turns[Symbol.dispose]())
+    using _slots = disposable(() => this.#parts.slots[Symbol.dispose]())
     using _stays = disposable(() => this.#hasLeft.resolve(false))
     const { standby } = this.#parts
     const { state, wireBytes, moved, movedMs, target, pipe } = await (standby ? this.#standBy(standby) : this.#move())
@@ -130,13 +130,13 @@ export class OutgoingMigration {
 
   async #move(): Promise<CompletedTransfer> {
     using ending = new LinkedAbort(this.#parts.options.signal, this.#context.closing)
-    if (this.#parts.formerExport) await this.#parts.formerExport
-    await this.#parts.turns.waitToBegin(ending.signal)
+    if (this.#parts.previousExport) await this.#parts.previousExport
+    await this.#parts.slots.waitToBegin(ending.signal)
     ending.signal.throwIfAborted()
     return await this.#sendState(await this.#requireOwnership(), ending.signal)
   }
 
-  /** A standby that turns out to be of no use after its order is replaced by an ordinary move, which also words any refusal. */
+  /** Runs a standby. If it turns out to be of no use after the command to move, an ordinary move replaces it and reports any refusal. */
   async #standBy(standby: OutgoingStandby): Promise<CompletedTransfer> {
     const { workload } = this.#parts
     const giveWay = (): Promise<unknown> => {
@@ -152,7 +152,7 @@ export class OutgoingMigration {
     } catch (error) {
       // A guest that is stopped for other work fails its export in many ways.
       standby.finish(standby.signal.aborted ? standby.signal.reason : error)
-      if (!standby.isOrdered || standby.isAdopted || standby.signal.aborted) throw error
+      if (!standby.hasCommand || standby.isAdopted || standby.signal.aborted) throw error
       this.#context.logger.warn({ workload: workload.id, to: this.to, error }, 'the standby cannot be adopted; sending everything')
       this.#parts = { ...this.#parts, standby: undefined }
       this.#adoption = undefined
@@ -162,7 +162,7 @@ export class OutgoingMigration {
   }
 
   /** Has the driver, the ownership record and the target decide anew, since the preparation may be minutes old. */
-  async #checkOrder(grant: Grant, migration: string, signal: AbortSignal): Promise<void> {
+  async #checkCommand(grant: Grant, migration: string, signal: AbortSignal): Promise<void> {
     const { limits, requestClient } = this.#context
     const admitted = requestClient.request(this.to, { question: 'adopt', migration }, { timeoutMs: limits.prepareTimeoutMs, signal })
     const [{ epoch }] = await Promise.all([this.#requireOwnership(), this.#adoption?.checked, admitted])
@@ -174,7 +174,7 @@ export class OutgoingMigration {
     try {
       await this.#handover.leaveDurable(moved)
     } catch (error) {
-      // If a keeper took over before the transfer, the target still waits for its grant.
+      // If a replica took over before the transfer, the target still waits for its grant.
       cancelTarget(this.#context, this.to, target.migration)
       throw error
     }
@@ -242,7 +242,10 @@ export class OutgoingMigration {
     }
   }
 
-  /** Lets the export begin while the target still prepares, so that it fills the lanes or makes its hints meanwhile. Otherwise it gives `prepared`. */
+  /**
+   * Returns the target's early answer, so that the export can fill the lanes or make its hints while the target still prepares. If the
+   * export could not begin early, it returns `prepared`.
+   */
   async #preview(
     lanes: OutgoingLanes,
     {
@@ -271,7 +274,7 @@ export class OutgoingMigration {
     const { encoder, since, mayReturn } = this.#encoderFor(target, pipe !== undefined)
     const abort = new AbortController()
     using ending = new LinkedAbort(signal, abort.signal)
-    using link = new TargetLink(this.#context, this.to, () => ({ turns: this.#parts.turns, downtimeMs: this.#downtimeMs }))
+    using link = new TargetLink(this.#context, this.to, () => ({ slots: this.#parts.slots, downtimeMs: this.#downtimeMs }))
     const prepared = unlessAborted(ending.signal, target.prepared)
     using replying = new LinkedAbort(ending.signal)
     using _replied = disposable(() => replying.abort())
@@ -285,7 +288,7 @@ export class OutgoingMigration {
       get options() {
         return options()
       },
-      standby: this.#standby?.rounds(() => this.#checkOrder(grant, target.migration, ending.signal), ending.signal),
+      standby: this.#standby?.rounds(() => this.#checkCommand(grant, target.migration, ending.signal), ending.signal),
       link,
       notify: (phase) => this.#notify(phase),
       signal: ending.signal,
@@ -300,7 +303,7 @@ export class OutgoingMigration {
     this.#sender = sender
     const onProgress = (progress: ObjectProgress): void => {
       sender.onProgress(progress)
-      if (sender.progress.ackedBytes > STARTED_BYTES) this.#parts.turns.prepared()
+      if (sender.progress.ackedBytes > STARTED_BYTES) this.#parts.slots.prepared()
     }
     const receipt = prepared.then(() =>
       transport.sendObject(this.to, STATE_CHANNEL, { stream: sender.frames }, { class: 'migration', signal: abort.signal, onProgress }),
@@ -336,8 +339,8 @@ export class OutgoingMigration {
   }
 
   /**
-   * Pages that the target still has are left out only where no image of the target's memory is kept. An encoder with a baseline or for a
-   * slow link keeps one, and needs all pages.
+   * Pages that the target still has are left out only if the encoder keeps no shadow copy of the target's memory. An encoder with a
+   * baseline or for a slow link keeps one, and needs all pages.
    */
   #encoderFor(target: PreparedTarget, isPiped: boolean): Pick<StateSenderOptions, 'encoder' | 'since' | 'mayReturn'> {
     const { baselines, regions, since, knownState } = target
@@ -370,7 +373,7 @@ export class OutgoingMigration {
     const isNew = phase !== this.phase
     this.phase = phase
     // The target may be away for long, and freeing the copy here takes time, so other migrations wait for neither.
-    if (phase === 'settling' || phase === 'done') this.#parts.turns[Symbol.dispose]()
+    if (phase === 'settling' || phase === 'done') this.#parts.slots[Symbol.dispose]()
     if (isNew) this.#parts.onPhase(phase)
     const progress = this.#sender?.progress ?? { round: 0, rawBytes: 0, roundRawBytes: 0, wireBytes: 0, ackedBytes: 0 }
     // Who owns the workload must not depend on how well its progress can be displayed.

@@ -7,7 +7,7 @@ import { streamHeader } from './migration-messages.js'
 import type { PrefetchOptions, PrefetchReport } from './migration-report.js'
 import { cancelTarget, prepareTarget } from './prepare-target.js'
 
-/** The share of the link is forecast anew after this time. */
+/** How long a forecast of the link's free share is used. */
 const HORIZON_MS = 1_000
 
 /** Sends the first round of a running workload, which both sides keep as a baseline. The workload is never stopped for it. */

@@ -9,7 +9,7 @@ interface PeerPipeContext {
   readonly usesPipe?: ((peer: NodeId) => boolean) | undefined
 }
 
-/** More lanes than this would wait for the one socket of a QEMU. */
+/** The most lanes of a pipe. Further ones would only wait for the one socket of a QEMU. */
 const MAX_LANES = 8
 
 /** Opens a lane for each core, and `most` at most. Returns undefined if this host, the link or the session leaves the pages to the session. */

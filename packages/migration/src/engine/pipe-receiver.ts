@@ -15,13 +15,13 @@ import type { MigrationContext } from './migration-context.js'
 import { PipeTotals } from './pipe-totals.js'
 
 const NOTHING = new Uint8Array(0)
-/** A slower link has made its sender pack long before this. */
-const TELLING_BYTES = 32 << 20
+/** After so many bytes it is known whether the source packs its pages, since on a slow link it begins long before. */
+const SAMPLE_BYTES = 32 << 20
 const UNPACKED_RATIO = 0.9
 
 /** The target's end of the pipe of one migration. The source decides whether it is used. */
 export class PipeReceiver implements Disposable {
-  /** Whether pages have come past the decoder, whose image then lacks them. */
+  /** Whether pages have come past the decoder, whose shadow copy then lacks them. */
   isUsed = false
   readonly #context: MigrationContext
   readonly #waiting: Disposable | undefined
@@ -52,7 +52,7 @@ export class PipeReceiver implements Disposable {
       throw new DwcpError('ERR_MIGRATION_PROTOCOL', `a run of the pipe has no lanes, or lies outside of region ${region}`)
     this.isUsed = true
     const { rawBytes, wireBytes } = this.#totals
-    const isUnpacked = rawBytes >= TELLING_BYTES && wireBytes > UNPACKED_RATIO * rawBytes
+    const isUnpacked = rawBytes >= SAMPLE_BYTES && wireBytes > UNPACKED_RATIO * rawBytes
     const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length, isUnpacked })
     if (sink === undefined) throw new DwcpError('ERR_MIGRATION_PIPE', `region ${region} cannot be written through a pipe here`)
     // After an abort this may have been disposed of, and nobody would close a baseline.

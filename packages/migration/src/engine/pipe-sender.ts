@@ -11,7 +11,7 @@ interface PipeTarget extends HeldStates {
   readonly regions: readonly Region[]
 }
 
-/** A target that fails closes its lanes, and its reason comes through the session a moment later. */
+/** How long to wait for the reason of a target that has closed its lanes. It comes through the session a moment later. */
 const REASON_WAIT_MS = 1_000
 const NOTHING = new Uint8Array(0)
 

@@ -47,7 +47,7 @@ export interface PrecopyPolicyOptions {
 
 /** An assumed minimum for the stop, the last scan, the journals and the first slice. The report's `pause` has the measured times. */
 const FIXED_DOWNTIME_MS = 3
-/** Round trips besides that of the last bytes: the source asks the target whether the workload runs. */
+/** The round trips in a pause besides that of the last bytes. There is one, in which the source asks whether the workload runs. */
 const FURTHER_ROUND_TRIPS = 1
 /** A round with fewer bytes measures the latency of the path and not its rate. */
 const MEASURABLE_BYTES = 64 * 1024

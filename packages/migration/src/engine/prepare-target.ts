@@ -29,7 +29,7 @@ export async function prepareTarget(context: MigrationContext, to: NodeId, asked
   }
 }
 
-/** Asks a question whose answer is that to `prepare`. */
+/** Asks one of the questions that the target answers with a `PrepareAnswer`. */
 export async function askHeldStates(context: MigrationContext, to: NodeId, { workload, question, signal }: Asked): Promise<HeldStates> {
   const timeoutMs = context.limits.prepareTimeoutMs * (workload.timing?.patience ?? 1)
   const answer = parsePrepareAnswer(await context.requestClient.request(to, question, { timeoutMs, signal }))

@@ -1,4 +1,4 @@
-// What the driver on a target tells the export on the source, in an object of its own: docs/wire/migration.md.
+// The replies of the target's driver to the source's export. They travel in a transport object of their own: docs/wire/migration.md.
 
 import { AsyncQueue, LinkedAbort, onAbort, untilAborted } from '@dwcp/base'
 import { frameHeader, readFrames } from '@dwcp/base/moves'
@@ -29,7 +29,7 @@ const MAX_HEADER_BYTES = 256
 /**
  * Sends the replies of a target until they end. Most migrations have none, and then nothing is sent.
  *
- * `onFailure` hears why the target can give no further ones, since the source would only wait for them.
+ * `onFailure` is called if the target can give no further replies, since the source would only wait for them.
  */
 export async function sendReplies(
   { transport }: ReplyContext,
@@ -63,7 +63,7 @@ export async function sendReplies(
 export class AwaitedReplies {
   readonly #queues = new Map<string, AsyncQueue<Uint8Array>>()
 
-  /** Describes a target to an export, until `signal` aborts. */
+  /** Returns the handle through which an export reads the replies of its target, until `signal` aborts. */
   targetFor(
     { clock, limits, rateOf }: ReplyContext,
     asked: { readonly to: NodeId; readonly migration: string; readonly workload: Workload; readonly extensions: readonly string[] },

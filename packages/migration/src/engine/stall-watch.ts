@@ -15,9 +15,9 @@ interface WatchedMigration {
   readonly prepared: Promise<unknown>
 }
 
-/** How often the progress is looked at within one `stallTimeoutMs`. */
-const LOOKS = 4
-/** A pipe gets this patience at most, so that the migration begins again before its target gives up. */
+/** How often the progress is polled within one `stallTimeoutMs`. */
+const POLLS = 4
+/** The largest `patience` that applies to a pipe, so that the migration begins again before its target gives up. */
 const PIPE_PATIENCE = 2
 
 /**
@@ -29,8 +29,8 @@ export function watchForStall(context: MigrationContext, watched: WatchedMigrati
   const { clock, limits, requestClient } = context
   const ending = new LinkedAbort(abort.signal)
   const { signal } = ending
-  const lookMs = limits.stallTimeoutMs / LOOKS
-  let idleLooks = 0
+  const pollMs = limits.stallTimeoutMs / POLLS
+  let idlePolls = 0
   let takenFrames = 0
   let openQuestions = 0
   const askTarget = async (): Promise<void> => {
@@ -39,22 +39,22 @@ export function watchForStall(context: MigrationContext, watched: WatchedMigrati
     openQuestions = 0
     if (typeof taken !== 'number' || taken <= takenFrames) return
     takenFrames = taken
-    idleLooks = 0
+    idlePolls = 0
   }
   const watch = async (): Promise<void> => {
     // Ends when the migration is over or has stalled.
-    for (let ackedBefore = -1; ; await sleep(clock, lookMs, signal)) {
+    for (let ackedBefore = -1; ; await sleep(clock, pollMs, signal)) {
       const { ackedBytes, wireBytes } = sender.progress
-      idleLooks = ackedBytes === ackedBefore && sender.isWaiting ? idleLooks + 1 : 0
+      idlePolls = ackedBytes === ackedBefore && sender.isWaiting ? idlePolls + 1 : 0
       ackedBefore = ackedBytes
       const patience = sender.stopped ? 1 : (workload.timing?.patience ?? 1)
-      if (pipe?.isSending && openQuestions === 0 && idleLooks > LOOKS * Math.min(patience, PIPE_PATIENCE))
-        throw new DwcpError('ERR_MIGRATION_PIPE', `${to} answers, but has taken no pages from its lanes for ${(idleLooks - 1) * lookMs} ms`)
+      if (pipe?.isSending && openQuestions === 0 && idlePolls > POLLS * Math.min(patience, PIPE_PATIENCE))
+        throw new DwcpError('ERR_MIGRATION_PIPE', `${to} answers, but has taken no pages from its lanes for ${(idlePolls - 1) * pollMs} ms`)
       // Older versions do not know the question.
-      if (idleLooks > 0) askTarget().catch(() => undefined)
-      if (idleLooks <= LOOKS * patience) continue
+      if (idlePolls > 0) askTarget().catch(() => undefined)
+      if (idlePolls <= POLLS * patience) continue
       const underWay = wireBytes > ackedBytes ? `${wireBytes - ackedBytes} bytes` : 'pages'
-      const message = `${to} has accepted no data for ${(idleLooks - 1) * lookMs} ms, with ${underWay} on their way to it`
+      const message = `${to} has accepted no data for ${(idlePolls - 1) * pollMs} ms, with ${underWay} on their way to it`
       throw new DwcpError('ERR_MIGRATION_STALLED', message, { retryable: true, details: { workload: workload.id, to } })
     }
   }

@@ -37,7 +37,7 @@ export interface StateSenderOptions {
   readonly workload: Workload
   readonly encoder: Encoder
   readonly pipe?: PipeSender | undefined
-  /** This is read anew after each round, since a prepared move gets its options with its order. */
+  /** This is read anew after each round, since a prepared move gets its options with the command to move. */
   readonly options: Required<Pick<MigrateOptions, 'downtimeMs' | 'maxRounds' | 'exceedDowntime'>>
   readonly standby?: StandbyRounds | undefined
   readonly link: Pick<TargetLink, 'forecast' | 'requestDeadline' | 'waitToStop'>
@@ -52,7 +52,10 @@ export interface StateSenderOptions {
   /** Waits until the target has so many frames in place. A workload has this if it is durable, has a `timing` or uses a pipe. */
   readonly sync?: ((frames: number) => Promise<void>) | undefined
   readonly isDurable?: boolean
-  /** Until this resolves the target may still refuse, so only pages of the first round are sent, and no phase is told. */
+  /**
+   * Resolves when the target has prepared. Until then it may still refuse, so only pages of the first round are sent, and no phase is
+   * reported.
+   */
   readonly prepared?: Promise<unknown>
 }
 
@@ -105,7 +108,7 @@ export class StateSender {
       this.#isPrepared = true
       if (this.#rawBytes > 0) parts.notify('copying')
     })
-    // Whoever passes it also aborts the signal after a refusal.
+    // The caller aborts the signal if the target refuses.
     prepared.catch(() => undefined)
     this.finished = this.#run(prepared)
     this.finished.catch((error: unknown) => this.#queue.fail(error))
@@ -142,7 +145,8 @@ export class StateSender {
 
   readonly onProgress = (progress: ObjectProgress): void => {
     this.#ackedBytes = progress.ackedBytes
-    // V8 would collect all garbage for about each 10 MB of frames that it has to free itself. A transport may never release some.
+    // The frames are freed here, since V8 would run a full garbage collection for about each 10 MB of them. A transport may keep some for
+    // good.
     const acked = this.#lent.findLastIndex(({ endBytes }) => endBytes <= progress.ackedBytes) + 1
     for (const { endBytes, frame } of this.#lent.splice(0, acked))
       if (endBytes <= (progress.releasedBytes ?? 0)) this.#parts.encoder.release?.(frame)
@@ -223,7 +227,7 @@ export class StateSender {
     const header = frameHeader(frame)
     this.#queuedBytes += header.length + frame.length
     if (frame.length > SHORT_FRAME_BYTES) this.#lent.push({ frame, endBytes: this.#queuedBytes })
-    // Each piece costs both nodes more than a copy of a short frame does.
+    // A short frame is joined to its header, since a further piece costs both nodes more than that copy.
     for (const piece of frame.length > SHORT_FRAME_BYTES ? [header, frame] : [Buffer.concat([header, frame])]) this.#queue.push(piece)
     await this.#queue.waitForRoom()
   }
@@ -234,7 +238,7 @@ export class StateSender {
     // Bytes that are still on their way would delay the last round: the path must be empty before a stop. So would
     // pages that the target has yet to write to its disk.
     await Promise.all([this.#waitUntilAcked(), this.#parts.sync?.(this.#frames)])
-    if (standby && (await standby.rest(this.#parts.context.clock.monotonicMs() - this.#roundStartedMs))) return this.#startRound()
+    if (standby && (await standby.idle(this.#parts.context.clock.monotonicMs() - this.#roundStartedMs))) return this.#startRound()
     if (standby) await standby.adopt()
     const isWarm = standby?.isWarm() === true
     this.#decide ??= createPrecopyPolicy({
@@ -263,7 +267,7 @@ export class StateSender {
     if (isRepeated) this.#repeatedRounds++
     const isLast = decision.action === 'stop' && !isRepeated
     const hasWaited = await this.#parts.link.waitToStop(isLast, this.#parts.signal, isWarm)
-    // If the workload has changed while it waited for its turn, another round sends the changes before the stop.
+    // If the workload has changed while it waited for a slot, another round sends the changes before the stop.
     if (isLast && !(hasWaited && chunk.dirtyBytesPerSecond > 0)) {
       this.#parts.signal.throwIfAborted()
       this.stopped = true

@@ -1,13 +1,13 @@
 import type { NodeId } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
-import type { MigrationTurns } from './migration-turns.js'
+import type { MigrationSlots } from './migration-turns.js'
 import type { RoundMeasurements } from './precopy-policy.js'
 
 /**
- * The longest wait for the turn to be stopped. The target hears nothing meanwhile, and cancels the migration after 30 s
- * (`idleTimeoutMs`).
+ * The longest wait for a slot in which the workload may be stopped. The target hears nothing meanwhile, and cancels the migration after 30
+ * s (`idleTimeoutMs`).
  */
-const TURN_TIMEOUT_MS = 10_000
+const SLOT_TIMEOUT_MS = 10_000
 /** An uncertain forecast lowers the expected rate by this factor at most. */
 const MAX_SLOWDOWN_RATIO = 4
 
@@ -15,15 +15,15 @@ const MAX_SLOWDOWN_RATIO = 4
 export class TargetLink implements Disposable {
   readonly #context: MigrationContext
   readonly #to: NodeId
-  readonly #order: () => { readonly turns: MigrationTurns; readonly downtimeMs: number }
+  readonly #command: () => { readonly slots: MigrationSlots; readonly downtimeMs: number }
   /** Set once the last round has a deadline. */
   #demand: ((backlogBytes: number) => void) | undefined
 
-  /** @param order - A prepared move gets its order only when it is under way. */
-  constructor(context: MigrationContext, to: NodeId, order: () => { readonly turns: MigrationTurns; readonly downtimeMs: number }) {
+  /** @param command - Returns the present command, since a prepared move gets its own only when it is under way. */
+  constructor(context: MigrationContext, to: NodeId, command: () => { readonly slots: MigrationSlots; readonly downtimeMs: number }) {
     this.#context = context
     this.#to = to
-    this.#order = order
+    this.#command = command
   }
 
   forecast(): Pick<RoundMeasurements, 'rttMs' | 'slowerRatio'> {
@@ -39,7 +39,7 @@ export class TargetLink implements Disposable {
    */
   requestDeadline(wireBytes: number, withinMs: number): void {
     const { advisor, clock } = this.#context
-    const deadlineMs = clock.monotonicMs() + Math.max(this.#order().downtimeMs, withinMs)
+    const deadlineMs = clock.monotonicMs() + Math.max(this.#command().downtimeMs, withinMs)
     this.#demand = (backlogBytes) => advisor?.demand?.(this.#to, { class: 'migration', backlogBytes, deadlineMs })
     this.#demand(wireBytes)
   }
@@ -49,16 +49,16 @@ export class TargetLink implements Disposable {
    * stopped at the same time. The value says whether it had to wait for that.
    */
   async waitToStop(isDue: boolean, signal: AbortSignal, isWarm = false): Promise<boolean> {
-    const { turns } = this.#order()
-    turns.prepared()
+    const { slots } = this.#command()
+    slots.prepared()
     if (!isDue) {
-      turns.keepRunning()
+      slots.keepRunning()
       return false
     }
     let onLate = (_hasWaited: boolean): void => undefined
     const late = new Promise<boolean>((resolve) => (onLate = resolve))
-    using _timer = this.#context.clock.after(TURN_TIMEOUT_MS, () => onLate(true))
-    return await Promise.race([turns.waitToStop(signal, isWarm), late])
+    using _timer = this.#context.clock.after(SLOT_TIMEOUT_MS, () => onLate(true))
+    return await Promise.race([slots.waitToStop(signal, isWarm), late])
   }
 
   [Symbol.dispose](): void {

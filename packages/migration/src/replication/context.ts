@@ -1,10 +1,10 @@
 import type { Clock, Copies, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Heartbeats } from './heartbeats.js'
 
-/** What {@link Keepers} needs of its node. Call {@link Keepers.review} when one of the functions may give another answer. */
-export interface KeepersOptions {
+/** What {@link Replicator} needs of its node. Call {@link Replicator.review} when one of the functions may give another answer. */
+export interface ReplicatorOptions {
   readonly transport: MessageTransport
-  /** This process must have had an answer from the group, so that no order of an earlier process can still take effect. */
+  /** This process must have had an answer from the group, so that no command of an earlier process can still take effect. */
   readonly ownership: DurableOwnership
   readonly store: Copies & { remove(id: string): Promise<void> }
   readonly clock: Clock
@@ -17,12 +17,11 @@ export interface KeepersOptions {
   readonly keepsNoCopies?: boolean
   /** Whether a node may neither keep nor take over a workload. A copy that it has is moved. @defaultValue each may */
   readonly isForbidden?: (workload: WorkloadId, node: NodeId) => boolean
-  /** Whether a keeper should be replaced. It keeps its copy, and may take over, until another node has one. @defaultValue none should */
+  /** Whether a replica should be replaced. It keeps its copy, and may take over, until another node has one. @defaultValue none should */
   readonly isMisplaced?: (workload: WorkloadId, node: NodeId) => boolean
   /**
-   * Names one of the other keepers, and a node on which its copy would be better. It is asked at most every 10 s while all copies are
-   * sound. That keeper counts fully until the new one has caught up, and stays if that fails. A node that `mayTry` refuses has failed too
-   * often.
+   * Names one of the replicas, and a node on which its copy would be better. It is asked at most every 10 s while all copies are sound.
+   * That replica counts fully until the new one has caught up, and stays if that fails. A node that `mayTry` refuses has failed too often.
    * @defaultValue all stay
    */
   readonly betterKeeper?: (
@@ -39,9 +38,9 @@ export interface KeepersOptions {
   readonly replicasOf?: (workload: WorkloadId) => number | undefined
   /** Whether the disk of a node, which may be this one, completes no syncs. Such a node is replaced. @defaultValue none has failed */
   readonly hasFailedDisk?: (node: NodeId) => boolean
-  /** Whether a workload of this node cannot go on here, so that a keeper should take over. @defaultValue none is stuck */
+  /** Whether a workload of this node cannot go on here, so that a replica should take over. @defaultValue none is stuck */
   readonly isStuck?: (workload: WorkloadId) => boolean
-  /** Whether this node's host is going down, so that it leaves what would outlive the node to the other keepers. @defaultValue it is not */
+  /** Whether this node's host is going down, so that it leaves what would outlive the node to the replicas. @defaultValue it is not */
   readonly isHostGoingDown?: () => boolean
   /** Resolves when a sync on each disk of this node has ended, and so not while one hangs. @defaultValue none hangs */
   readonly probeDisks?: () => Promise<unknown>
@@ -54,7 +53,10 @@ export interface KeepersOptions {
     copy: () => Promise<unknown>,
     options: { readonly signal: AbortSignal; readonly isUrgent: boolean },
   ) => Promise<unknown>
-  /** What takes the place of the heartbeats of sleeping workloads, together with {@link Keepers.called}. @defaultValue they go on */
+  /**
+   * The fleet's membership, which together with {@link Replicator.called} replaces the heartbeats of sleeping workloads.
+   * @defaultValue the heartbeats go on
+   */
   readonly membership?: {
     isGone(node: NodeId): boolean
     /** For how long a node has failed its probes, whether or not that has led to a verdict. It is 0 for one that answers. */
@@ -66,34 +68,37 @@ export interface KeepersOptions {
   readonly isHere: (workload: WorkloadId) => boolean
   /** Called when an owner wants to write a copy, and `isHere` keeps it out. A prepared move then gives way. */
   readonly onKeptOut?: (workload: WorkloadId) => void
-  /** Recovers the workload, calls {@link Keepers.lead} and starts it. If this rejects, another keeper takes over. */
+  /** Recovers the workload, calls {@link Replicator.lead} and starts it. If this rejects, another node of the replica set takes over. */
   readonly resume: (grant: Grant) => Promise<void>
   /** Whether an error of `resume` says that the copy lacks answers. It is the newest, so this node keeps the workload. @defaultValue none does */
   readonly isOldCopy?: (error: unknown) => boolean
-  /** Called with the reason while a workload that this node owns waits long for another keeper's copy, and without one afterwards. */
+  /** Called with the reason while a workload that this node owns waits long for another node's copy, and without one afterwards. */
   readonly onWaiting?: (workload: WorkloadId, reason: string | undefined) => void
-  /** Called before `resume` if the other keepers were asked, and none has a newer copy. So none has any, unless this node has one. */
+  /**
+   * Called before `resume` if the other nodes of the replica set were asked, and none has a newer copy. So none has any, unless this node
+   * has one.
+   */
   readonly onCompared?: (workload: WorkloadId, hasCopy: boolean) => void
   /** Called before `resume` if this node has taken the workload over from another. */
   readonly onFailover?: (grant: Grant, from: NodeId) => void
-  /** Called when {@link Keepers.status} has changed. */
+  /** Called when {@link Replicator.status} has changed. */
   readonly onChange: (workload: WorkloadId) => void
 }
 
-/** Measures a silence without the stalls of this process. A starved process puts the verdict off. */
+/** Measures a silence without counting the stalls of this process, so that a starved process does not take others for dead. */
 export interface Stopwatch {
   readonly elapsedMs: number
   reset(earlierMs?: number): void
   hasReached(limitMs: number): boolean
 }
 
-/** What the parts of {@link Keepers} share. */
-export interface KeepersContext extends KeepersOptions {
+/** What the parts of {@link Replicator} share. */
+export interface ReplicatorContext extends ReplicatorOptions {
   readonly heartbeats: Heartbeats
   readonly time: { stopwatch(): Stopwatch }
-  /** Brings the next tick about within one heartbeat. While all workloads rest, ticks are rare. */
+  /** Makes the next tick come within one heartbeat. While all workloads are idle, ticks are rare. */
   readonly tickSoon: () => void
 }
 
-/** The group records 16 keepers at most, and the owner is one. */
+/** The most replicas of a workload. The group records a replica set of 16 nodes at most, and the owner is one of them. */
 export const MAX_REPLICAS = 15

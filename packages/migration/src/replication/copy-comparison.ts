@@ -5,8 +5,9 @@ import { type LinkId, type Message, post } from './messages.js'
 export const COMPARISON_LINK = 1
 
 /**
- * Asks the other keepers of a workload what they have. A node does this before it goes on from a copy that an earlier process has left,
- * because its disk may have come back from a snapshot. The log that ends with the highest term and index has every answer of the others.
+ * Asks the other nodes of a workload's replica set what they have. A node does this before it goes on from a copy that an earlier process
+ * has left, because its disk may have come back from a snapshot. The log that ends with the highest term and index has every answer of the
+ * others.
  */
 export class CopyComparison {
   readonly #transport: MessageTransport
@@ -14,10 +15,10 @@ export class CopyComparison {
   readonly #own: DiskContent | undefined
   readonly #others: readonly NodeId[]
   readonly #contents = new Map<NodeId, DiskContent | undefined>()
-  /** The keepers that know that they have every answer. If one of them is heard, the others need not be. */
+  /** The nodes that know that they have every answer. If one of them is heard, the others need not be. */
   readonly #proven = new Set<NodeId>()
 
-  /** @param others - Members that are asked although they may be no keepers. */
+  /** @param others - Members that are asked although they may not be in the replica set. */
   constructor(transport: MessageTransport, { epoch, workload }: Grant, own: DiskContent | undefined, others: readonly NodeId[]) {
     this.#transport = transport
     this.#id = { workload, epoch, link: COMPARISON_LINK }
@@ -25,12 +26,12 @@ export class CopyComparison {
     this.#others = others
   }
 
-  /** The node with the newest copy, keeper or not. Undefined if no copy is newer than this node's. */
+  /** The node with the newest copy, in the replica set or not. Undefined if no copy is newer than this node's. */
   get newest(): NodeId | undefined {
     return this.#newest([...this.#contents.keys()])
   }
 
-  /** Whether the members that are no keepers can add nothing. */
+  /** Whether the members outside the replica set can add nothing. */
   get isComplete(): boolean {
     return this.#others.every((node) => this.#contents.has(node))
   }
@@ -41,24 +42,24 @@ export class CopyComparison {
     if (message.kind === 'alive') this.#proven.add(from)
   }
 
-  /** Asks each of these keepers for its copy, or to take over if it has the newest one. */
-  ask(keepers: readonly NodeId[]): void {
-    const newest = this.#newest(keepers)
-    for (const node of new Set([...keepers, ...this.#others]))
+  /** Asks each of these nodes for its copy, or to take over if it has the newest one. */
+  ask(replicaSet: readonly NodeId[]): void {
+    const newest = this.#newest(replicaSet)
+    for (const node of new Set([...replicaSet, ...this.#others]))
       post(this.#transport, node, this.#id, { kind: node === newest ? 'resign' : 'open' })
   }
 
-  /** Why these keepers stand against going on from this node's copy. Undefined if they do not. */
-  objection(keepers: readonly NodeId[]): string | undefined {
-    const newest = this.#newest(keepers)
+  /** Why this node may not go on from its own copy, given these nodes of the replica set. Undefined if it may. */
+  objection(replicaSet: readonly NodeId[]): string | undefined {
+    const newest = this.#newest(replicaSet)
     if (newest !== undefined) return `${newest} has a newer copy, and was asked to take over`
-    const unheard = keepers.filter((node) => !this.#contents.has(node))
-    if (unheard.length === 0 || keepers.some((node) => this.#proven.has(node) && this.#contents.get(node))) return undefined
+    const unheard = replicaSet.filter((node) => !this.#contents.has(node))
+    if (unheard.length === 0 || replicaSet.some((node) => this.#proven.has(node) && this.#contents.get(node))) return undefined
     return `a newer copy may be on ${unheard.join(', ')}: start that node, or bury it if its disk is lost for good`
   }
 
-  #newest(keepers: readonly NodeId[]): NodeId | undefined {
-    const newer = keepers.filter((node) => lead(this.#contents.get(node), this.#own) > 0)
+  #newest(replicaSet: readonly NodeId[]): NodeId | undefined {
+    const newer = replicaSet.filter((node) => lead(this.#contents.get(node), this.#own) > 0)
     return newer.toSorted((one, other) => lead(this.#contents.get(other), this.#contents.get(one)))[0]
   }
 }

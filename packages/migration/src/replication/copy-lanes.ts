@@ -5,7 +5,10 @@ import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 /** The name of the lanes of a link. Only its owner knows the token. */
 export const lanesOf = (token: number): string => `keeper ${token}`
 
-/** The end of the pipes of one name on a keeper, or on a node that writes a backup. The owner opens new lanes for each checkpoint that needs them. */
+/**
+ * The end of the pipes of one name on a replica, or on a node that writes a backup. The owner opens new lanes for each checkpoint that
+ * needs them.
+ */
 export class CopyLanes implements Disposable {
   #waiting: Disposable | undefined
   #lanes: Lanes | undefined

@@ -2,20 +2,20 @@ import { randomInt } from 'node:crypto'
 import { invariant, messageOf, untilAborted } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
 import type { NodeId } from '@dwcp/interface'
-import type { KeepersContext } from './context.js'
+import type { ReplicatorContext } from './context.js'
 import { CopyLanes, lanesOf } from './copy-lanes.js'
 import { type Body, isHeartbeat, type LinkId, type Message, post } from './messages.js'
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
 
-interface WriterOptions extends Pick<KeepersContext, 'heartbeats' | 'store' | 'transport'> {
+interface WriterOptions extends Pick<ReplicatorContext, 'heartbeats' | 'store' | 'transport'> {
   /** Whether this node follows the owner of that epoch, and is not about to replace it or to delete its copy. */
   readonly follows: (epoch: number) => boolean
 }
 
 const MAX_EARLY_APPENDS = 16
 
-/** The keeper's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
+/** The replica's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
 export class CopyWriter {
   readonly id: LinkId
   /** Whether the owner counts on a copy here, since this link has described one or has stored a checkpoint. */
@@ -53,7 +53,7 @@ export class CopyWriter {
     else if (message.kind === 'append' && message.token === this.#token) this.#append(message)
   }
 
-  /** The owner of a machine sends further appends before the last one is synced. They wait here for their turn. */
+  /** The owner of a machine sends further appends before the last one is synced. They wait here until that is done. */
   #append(message: Write): void {
     const { sequence } = message
     if (this.#writing.has('append')) {
@@ -103,7 +103,7 @@ export class CopyWriter {
     this.#requireFollowing()
   }
 
-  /** Falls silent at once, and resolves when the disk no longer changes. @param reason - If there is one, the owner is told. */
+  /** Stops acknowledging at once, and resolves when the disk no longer changes. @param reason - If there is one, the owner is told. */
   async close(reason?: string): Promise<void> {
     if (reason !== undefined) this.#reply({ kind: 'closed', reason })
     this.#closing.abort(protocolError('the link to this replica is closed'))
@@ -125,7 +125,7 @@ export class CopyWriter {
     post(this.#options.transport, this.#owner, this.id, body)
   }
 
-  /** This is what fences a former owner: its answers wait for an acknowledgement that never comes. */
+  /** This is what fences a previous owner: its answers wait for an acknowledgement that never comes. */
   #requireFollowing(): void {
     invariant(this.#options.follows(this.id.epoch), 'a keeper acknowledges writes only to the owner that it follows')
   }

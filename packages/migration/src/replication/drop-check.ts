@@ -1,15 +1,15 @@
 import type { WorkloadId } from '@dwcp/interface'
-import type { KeepersContext } from './context.js'
+import type { ReplicatorContext } from './context.js'
 import type { Replica } from './replica.js'
 
-/** How long the result of a comparison counts, as while the group has yet to confirm another change. */
+/** How long the result of a comparison stays valid, for example while the group has yet to confirm another change. */
 const VALID_MS = 10_000
 /** The pause after a comparison that has failed. Each one may read whole disks. */
 const RETRY_MS = { first: 500, longest: 60_000 } as const
 
-/** Keeps a current copy until those that stay have been found sound. It may be the only one that has not rotted. */
+/** Keeps a current copy from being dropped until the copies that stay have been found sound. It may be the only one that is not corrupt. */
 export class DropCheck {
-  readonly #options: KeepersContext
+  readonly #options: ReplicatorContext
   readonly #workload: WorkloadId
   readonly #closing: AbortSignal
   readonly #onPassed: () => void
@@ -19,7 +19,7 @@ export class DropCheck {
   #nextMs = Number.NEGATIVE_INFINITY
   #retryMs: number = RETRY_MS.first
 
-  constructor(options: KeepersContext, workload: WorkloadId, closing: AbortSignal, onPassed: () => void) {
+  constructor(options: ReplicatorContext, workload: WorkloadId, closing: AbortSignal, onPassed: () => void) {
     this.#options = options
     this.#workload = workload
     this.#closing = closing
@@ -40,7 +40,7 @@ export class DropCheck {
   }
 
   async #compare(
-    compareCopies: NonNullable<KeepersContext['compareCopies']>,
+    compareCopies: NonNullable<ReplicatorContext['compareCopies']>,
     staying: readonly Replica[],
     leaving: readonly Replica[],
   ): Promise<void> {

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { Heartbeats } from './heartbeats.ts'
 import { BEATS_MAX, type Beat, decodeMessage, decodePulse, LISTS_MAX, type Pulse, postPulse } from './messages.ts'
 
-/** An owner "a" and a keeper "b", whose messages arrive in order after each tick. */
+/** An owner "a" and a replica "b", whose messages arrive in order after each tick. */
 class Pair {
-  isKeeperOld = false
+  isReplicaOld = false
   isOwnerMember = true
   loses: (pulse: Pulse | undefined) => boolean = () => false
   readonly nodes = { a: this.open('a'), b: this.open('b') }
@@ -28,7 +28,7 @@ class Pair {
       const pulse = decodePulse(bytes)
       const message = decodeMessage(bytes)
       if (message !== undefined) this.#hear(to, message as Beat)
-      else if (pulse !== undefined && !this.loses(pulse) && !this.isKeeperOld) this.nodes[to].receive(to === 'a' ? 'b' : 'a', pulse)
+      else if (pulse !== undefined && !this.loses(pulse) && !this.isReplicaOld) this.nodes[to].receive(to === 'a' ? 'b' : 'a', pulse)
     }
     const sent = this.#queue.splice(0)
     return {
@@ -57,7 +57,7 @@ test('the heartbeats of many workloads become one short message each way, and ea
 })
 
 test.each(['an older keeper', 'an owner that is no member'])('%s gets or sends each heartbeat by itself', (who) => {
-  const pair = Object.assign(new Pair(), { isKeeperOld: who === 'an older keeper', isOwnerMember: who === 'an older keeper' })
+  const pair = Object.assign(new Pair(), { isReplicaOld: who === 'an older keeper', isOwnerMember: who === 'an older keeper' })
   for (let round = 0; round < 3; round++) expect(pair.tick(names(5))).toMatchObject({ answered: names(5), messages: 11 })
 })
 
@@ -72,7 +72,7 @@ test('a list that was lost or forgotten is sent again, once for each pulse', () 
   pair.nodes.b = pair.open('b')
   expect(pair.tick(all).answered).toEqual(all)
   pair.nodes.a.forget('b')
-  pair.isKeeperOld = true
+  pair.isReplicaOld = true
   expect(pair.tick(all).answered).toEqual(all)
 })
 
@@ -84,7 +84,7 @@ test('a list has the documented bytes, and one that is cut, too long or no list 
     return sent
   }
   const beat = { kind: 'alive', workload: 'w', epoch: 3, link: 2 } as const
-  const list = (length: number) => bytesOf({ kind: 'list', side: 'keeper', token: 9, beats: Array.from({ length }, () => beat) })
+  const list = (length: number) => bytesOf({ kind: 'list', side: 'replica', token: 9, beats: Array.from({ length }, () => beat) })
   const pulse = (length: number) => bytesOf({ kind: 'pulse', side: 'owner', tokens: Array.from({ length }, () => 1) })
   expect([...list(1)]).toEqual([17, 1, 9, 1, 6, 0, 1, 0x77, 3, 2])
   for (const at of list(1).keys()) expect(decodePulse(list(1).subarray(0, at))).toBeUndefined()

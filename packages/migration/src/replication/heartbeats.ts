@@ -9,7 +9,7 @@ interface List {
   readonly beats: readonly Beat[]
 }
 
-interface Lane {
+interface PulseState {
   sent: readonly List[]
   /** Whether lists may be sent again. That is done once for each pulse, so two nodes cannot keep each other busy. */
   mayRepeat: boolean
@@ -29,7 +29,7 @@ interface HeartbeatsOptions {
  */
 export class Heartbeats {
   readonly #options: HeartbeatsOptions
-  readonly #peers = new Map<NodeId, Record<Side, Lane>>()
+  readonly #peers = new Map<NodeId, Record<Side, PulseState>>()
   #gathered: Map<NodeId, Beat[]> | undefined
   /** A later process does not use the tokens of this one. */
   #lastToken = randomInt(2 ** 40)
@@ -62,23 +62,23 @@ export class Heartbeats {
   receive(from: NodeId, pulse: Pulse): void {
     const { deliver, isMember, transport } = this.#options
     const isNew = !this.#peers.has(from)
-    if (isNew && isMember(from)) this.#peers.set(from, { owner: newLane(), keeper: newLane() })
+    if (isNew && isMember(from)) this.#peers.set(from, { owner: newPulseState(), replica: newPulseState() })
     const { side } = pulse
-    const lane = this.#peers.get(from)?.[side]
-    if (lane === undefined) return
-    if (pulse.kind === 'list') return void (lane.received.size < 2 * LISTS_MAX && lane.received.set(pulse.token, pulse.beats))
+    const state = this.#peers.get(from)?.[side]
+    if (state === undefined) return
+    if (pulse.kind === 'list') return void (state.received.size < 2 * LISTS_MAX && state.received.set(pulse.token, pulse.beats))
     const tokens = new Set(pulse.tokens)
     if (pulse.kind === 'missing') {
-      const lost = lane.mayRepeat ? lane.sent.filter(({ token }) => tokens.has(token)) : []
-      lane.mayRepeat &&= lost.length === 0
-      return void (lost.length > 0 && this.#post(from, side, lost, lane.sent))
+      const lost = state.mayRepeat ? state.sent.filter(({ token }) => tokens.has(token)) : []
+      state.mayRepeat &&= lost.length === 0
+      return void (lost.length > 0 && this.#post(from, side, lost, state.sent))
     }
-    for (const token of lane.received.keys()) if (!tokens.has(token)) lane.received.delete(token)
-    const missing = [...tokens].filter((token) => !lane.received.has(token))
+    for (const token of state.received.keys()) if (!tokens.has(token)) state.received.delete(token)
+    const missing = [...tokens].filter((token) => !state.received.has(token))
     if (missing.length > 0) postPulse(transport, from, { kind: 'missing', side, tokens: missing })
-    const deliverAll = (): void => lane.received.forEach((beats) => beats.forEach((beat) => deliver(from, beat)))
-    if (side === 'keeper') return deliverAll()
-    this.gather('keeper', () => {
+    const deliverAll = (): void => state.received.forEach((beats) => beats.forEach((beat) => deliver(from, beat)))
+    if (side === 'replica') return deliverAll()
+    this.gather('replica', () => {
       // An owner that offers pulses learns from this answer that they are understood.
       if (tokens.size === 0) this.#gathered?.set(from, [])
       deliverAll()
@@ -91,16 +91,16 @@ export class Heartbeats {
   }
 
   #flush(to: NodeId, side: Side, beats: readonly Beat[]): void {
-    const lane = this.#peers.get(to)?.[side] ?? newLane()
-    const former = lane.sent
-    lane.sent = Array.from({ length: Math.ceil(beats.length / BEATS_MAX) }, (_, place) => {
-      const list = former[place]
+    const state = this.#peers.get(to)?.[side] ?? newPulseState()
+    const previous = state.sent
+    state.sent = Array.from({ length: Math.ceil(beats.length / BEATS_MAX) }, (_, place) => {
+      const list = previous[place]
       const part = beats.slice(place * BEATS_MAX, (place + 1) * BEATS_MAX)
       return list !== undefined && areEqual(list.beats, part) ? list : { token: ++this.#lastToken, beats: part }
     })
-    lane.mayRepeat = true
-    const changed = lane.sent.filter((list, place) => list !== former[place])
-    this.#post(to, side, changed, lane.sent)
+    state.mayRepeat = true
+    const changed = state.sent.filter((list, place) => list !== previous[place])
+    this.#post(to, side, changed, state.sent)
   }
 
   #post(to: NodeId, side: Side, lists: readonly List[], all: readonly List[]): void {
@@ -110,7 +110,7 @@ export class Heartbeats {
   }
 }
 
-const newLane = (): Lane => ({ sent: [], mayRepeat: false, received: new Map() })
+const newPulseState = (): PulseState => ({ sent: [], mayRepeat: false, received: new Map() })
 
 const areEqual = (one: readonly Beat[], other: readonly Beat[]): boolean =>
   one.length === other.length &&

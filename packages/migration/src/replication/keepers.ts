@@ -1,20 +1,20 @@
 import { checkFields, checkFunction, GRACE_MS, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
 import { protocolError, readFrames } from '@dwcp/base/moves'
 import type { Grant, IncomingObject, NodeId, ReplicatedWorkload, WorkloadId } from '@dwcp/interface'
-import type { KeepersContext, KeepersOptions } from './context.js'
+import type { ReplicatorContext, ReplicatorOptions } from './context.js'
 import { Heartbeats } from './heartbeats.js'
 import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message } from './messages.js'
-import { type KeepersStatus, Replication } from './replication.js'
-import { type NodeState, Standby } from './standby.js'
+import { type ReplicaSetStatus, Replication } from './replication.js'
+import { Follower, type NodeState } from './standby.js'
 
-export type { KeepersStatus }
+export type { ReplicaSetStatus }
 
 /** The copies on the disk are listed at every so many heartbeats. A node may have thousands. */
 const TICKS_PER_LISTING = 4
-/** Even while all workloads rest, they are reviewed this often, since starved membership reports no change. That sends no message. */
+/** Even while all workloads are idle, they are reviewed this often, since starved membership reports no change. That sends no message. */
 const REVIEW_MS = GRACE_MS
 
-/** Most of these are first used by a timer, where a missing one would end the process. */
+/** The options that are checked at once. Most are first used by a timer, where a missing one would end the process. */
 const REQUIRED = {
   transport: withMethods('send', 'receive', 'receiveObject'),
   ownership: withMethods('watchDurable', 'allKnown'),
@@ -31,26 +31,26 @@ const REQUIRED = {
  * All that a member of a group does for durable workloads besides running them. It copies its own to other members, keeps copies of
  * theirs, and resumes a workload when its owner is gone, which may be an earlier process of this node.
  *
- * One timer serves all workloads. It leaves out the sleepers that rest, and waits as long as all do.
+ * One timer serves all workloads. It skips the sleeping workloads that are idle, and does not fire while all are.
  */
-export class Keepers implements AsyncDisposable {
-  readonly #options: KeepersContext
+export class Replicator implements AsyncDisposable {
+  readonly #options: ReplicatorContext
   readonly #closing = new AbortController()
   readonly #node: NodeState = { closing: this.#closing.signal, isDraining: false }
-  readonly #standbys = new Map<WorkloadId, Standby>()
+  readonly #followers = new Map<WorkloadId, Follower>()
   readonly #led = new Map<WorkloadId, { readonly epoch: number; readonly replication: Replication }>()
   readonly #subscriptions: readonly Disposable[]
-  /** It learns of this process's stalls from the ticks. */
+  /** This process's time without its stalls, of which it learns from the ticks. */
   readonly #time: OwnTime
   #timer: Disposable
   #ticks = 0
   /** When the last tick was, and when the next one is due. */
   #tickedMs: number
   #dueMs: number
-  /** From when on a tick also looks at the workloads that rest. */
+  /** From when on a tick also reviews the idle workloads. */
   #reviewAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: KeepersOptions) {
+  constructor(options: ReplicatorOptions) {
     checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
     const { clock, ownership, transport } = options
     const isMember = (node: NodeId): boolean => options.members?.().includes(node) ?? true
@@ -71,21 +71,21 @@ export class Keepers implements AsyncDisposable {
     })
   }
 
-  /** Makes the workload's answers wait for its keepers. Call it once, with the active grant, before the workload gets requests. */
+  /** Makes the workload's answers wait for its replicas. Call it once, with the active grant, before the workload gets requests. */
   lead(workload: ReplicatedWorkload, grant: Grant): void {
     const { epoch, workload: id } = grant
     this.#stopLeading(id)
-    const standby = this.#standbyOf(id)
-    const replication = new Replication(this.#options, workload, grant, standby?.formerOwner)
+    const follower = this.#followerOf(id)
+    const replication = new Replication(this.#options, workload, grant, follower?.previousOwner)
     this.#led.set(id, { epoch, replication })
-    standby?.started(epoch)
+    follower?.started(epoch)
     this.#update(id)
     this.#tickSoon()
     if (this.#node.closing.aborted) this.#stopLeading(id)
     void this.#followWorkload(workload, grant)
   }
 
-  /** Has the next tick look at the sleepers too. Call it when membership, a disk, the group's members or the rules have changed. */
+  /** Makes the next tick review the idle workloads too. Call it when membership, a disk, the group's members or the rules have changed. */
   review(): void {
     this.#reviewAtMs = Number.NEGATIVE_INFINITY
     this.#tickSoon()
@@ -93,14 +93,14 @@ export class Keepers implements AsyncDisposable {
 
   /** Says that a call waits for a workload of another node. If that sleeps, this node makes sure that its owner lives. */
   called(workload: WorkloadId): void {
-    const standby = this.#standbys.get(workload)
-    standby?.called()
-    if (standby !== undefined) this.#tickSoon()
+    const follower = this.#followers.get(workload)
+    follower?.called()
+    if (follower !== undefined) this.#tickSoon()
   }
 
   /** Whether that node has a copy of a workload that this one has too. Each then learns of the other's end from their connection. */
   sharesCopiesWith(node: NodeId): boolean {
-    for (const standby of this.#standbys.values()) if (standby.sharesWith(node)) return true
+    for (const follower of this.#followers.values()) if (follower.sharesWith(node)) return true
     return false
   }
 
@@ -111,40 +111,43 @@ export class Keepers implements AsyncDisposable {
 
   /** Tries at once to resume a workload that could not be resumed here. */
   async retry(workload: WorkloadId): Promise<void> {
-    await this.#standbys.get(workload)?.retry()
+    await this.#followers.get(workload)?.retry()
   }
 
-  /** Asks the other keepers to take over a workload that has ended here. */
+  /** Asks the replicas to take over a workload that has ended here. */
   resign(workload: WorkloadId): void {
     this.#stopLeading(workload)
-    this.#standbys.get(workload)?.resign()
+    this.#followers.get(workload)?.resign()
     this.#tickSoon()
   }
 
   /** Undefined unless this node runs the workload. */
-  status(workload: WorkloadId): KeepersStatus | undefined {
+  status(workload: WorkloadId): ReplicaSetStatus | undefined {
     return this.#led.get(workload)?.replication.status
   }
 
   /** Tells the owner that this node's copy no longer counts. The store must list it without content, so that nobody takes over from it. */
   refuse(workload: WorkloadId, damage: string): void {
-    this.#standbys.get(workload)?.refuse(damage)
+    this.#followers.get(workload)?.refuse(damage)
     this.#tickSoon()
   }
 
   /** How long ago this node's copy was last known to have every answer. Undefined if this process has never known that. */
   ageMsOf(workload: WorkloadId): number | undefined {
-    return this.#led.get(workload)?.replication.ageMs ?? this.#standbys.get(workload)?.ageMs
+    return this.#led.get(workload)?.replication.ageMs ?? this.#followers.get(workload)?.ageMs
   }
 
   /** Whether this node would take the workload over now, if it were not arriving here. */
   isOwnerOverdue(workload: WorkloadId): boolean {
-    return this.#standbys.get(workload)?.isOwnerOverdue ?? false
+    return this.#followers.get(workload)?.isOwnerOverdue ?? false
   }
 
-  /** Whether this node has a copy of a workload that has ended only because its last keeper was declared dead. It waits for an order. */
+  /**
+   * Whether this node has a copy of a workload that has ended only because the last node of its replica set was declared dead. The copy
+   * waits for an operator's command.
+   */
   isLeftOver(workload: WorkloadId): boolean {
-    return this.#standbys.get(workload)?.isLeftOver ?? false
+    return this.#followers.get(workload)?.isLeftOver ?? false
   }
 
   /**
@@ -158,22 +161,22 @@ export class Keepers implements AsyncDisposable {
     this.#node.isDraining = true
     if (!this.#options.keepsNoCopies) this.#node.mayLeave = mayLeave
     this.review()
-    while ([...this.#standbys.values()].some(({ keepsForOther }) => keepsForOther))
+    while ([...this.#followers.values()].some(({ keepsForOther }) => keepsForOther))
       await sleep(this.#options.clock, HEARTBEAT_MS / 5, ending.signal)
   }
 
-  /** Takes copies again after {@link Keepers.drain}. */
+  /** Takes copies again after {@link Replicator.drain}. */
   stopDraining(): void {
     this.#node.isDraining = this.#options.keepsNoCopies === true
   }
 
-  /** Tells owners and keepers that this node leaves, so that none waits for its silence. Close the workloads first. */
+  /** Tells owners and replicas that this node leaves, so that none waits for its silence. Close the workloads first. */
   async close(): Promise<void> {
     if (this.#node.closing.aborted) return
     this.#closing.abort()
     for (const one of [this.#timer, ...this.#subscriptions]) one[Symbol.dispose]()
     for (const workload of this.#led.keys()) this.#stopLeading(workload)
-    await Promise.all([...this.#standbys.values()].map((standby) => standby.close()))
+    await Promise.all([...this.#followers.values()].map((follower) => follower.close()))
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -202,25 +205,25 @@ export class Keepers implements AsyncDisposable {
     this.#tickAt(nowMs + HEARTBEAT_MS)
     heartbeats.gather('owner', () => this.#tickWorkloads(isReview ? Number.POSITIVE_INFINITY : nowMs))
     // A restart or a failed migration may have left a copy that no record names.
-    if (this.#ticks++ % TICKS_PER_LISTING === 0 || hasWaitedLong) for (const { id } of store.list()) this.#standbyOf(id)
+    if (this.#ticks++ % TICKS_PER_LISTING === 0 || hasWaitedLong) for (const { id } of store.list()) this.#followerOf(id)
     let nextMs = this.#reviewAtMs
-    for (const { replication } of this.#led.values()) nextMs = Math.min(nextMs, replication.restsUntilMs)
-    for (const [workload, standby] of this.#standbys) if (!this.#led.has(workload)) nextMs = Math.min(nextMs, standby.restsUntilMs)
+    for (const { replication } of this.#led.values()) nextMs = Math.min(nextMs, replication.idleUntilMs)
+    for (const [workload, follower] of this.#followers) if (!this.#led.has(workload)) nextMs = Math.min(nextMs, follower.idleUntilMs)
     if (nextMs > this.#dueMs) this.#tickAt(nextMs)
   }
 
-  /** Leaves out those that rest beyond `untilMs`. */
+  /** Ticks all workloads but those that stay idle beyond `untilMs`. */
   #tickWorkloads(untilMs: number): void {
-    for (const { replication } of this.#led.values()) if (replication.restsUntilMs <= untilMs) replication.tick()
-    for (const [workload, standby] of this.#standbys) {
-      if (standby.isGone) this.#standbys.delete(workload)
-      else if (!this.#led.has(workload) && standby.restsUntilMs <= untilMs) {
+    for (const { replication } of this.#led.values()) if (replication.idleUntilMs <= untilMs) replication.tick()
+    for (const [workload, follower] of this.#followers) {
+      if (follower.isGone) this.#followers.delete(workload)
+      else if (!this.#led.has(workload) && follower.idleUntilMs <= untilMs) {
         // No watcher hears of the beginning or the end of an epoch that is not durable.
-        if (standby.mustPoll) this.#update(workload)
-        standby.review()
-        standby.askOwner()
-        standby.announce()
-        void standby.check()
+        if (follower.mustPoll) this.#update(workload)
+        follower.review()
+        follower.askOwner()
+        follower.announce()
+        void follower.check()
       }
     }
   }
@@ -229,16 +232,16 @@ export class Keepers implements AsyncDisposable {
     const grant = this.#options.ownership.known(workload)
     if (grant === undefined) return
     if (grant.ended !== undefined || grant.epoch !== this.#led.get(workload)?.epoch) this.#stopLeading(workload)
-    if (grant.ended === undefined && grant.keepers?.includes(this.#options.transport.self)) this.#standbyOf(workload)
-    this.#standbys.get(workload)?.update(grant)
-    if (this.#standbys.has(workload)) this.#tickSoon()
+    if (grant.ended === undefined && grant.keepers?.includes(this.#options.transport.self)) this.#followerOf(workload)
+    this.#followers.get(workload)?.update(grant)
+    if (this.#followers.has(workload)) this.#tickSoon()
   }
 
   /** Undefined unless the group knows a durable workload of this name. Other files on the disk are never touched. */
-  #standbyOf(workload: WorkloadId): Standby | undefined {
-    const grant = this.#standbys.has(workload) ? undefined : this.#options.ownership.known(workload)
-    if (grant?.keepers !== undefined) this.#standbys.set(workload, new Standby(this.#options, this.#node, grant))
-    return this.#standbys.get(workload)
+  #followerOf(workload: WorkloadId): Follower | undefined {
+    const grant = this.#followers.has(workload) ? undefined : this.#options.ownership.known(workload)
+    if (grant?.keepers !== undefined) this.#followers.set(workload, new Follower(this.#options, this.#node, grant))
+    return this.#followers.get(workload)
   }
 
   #stopLeading(workload: WorkloadId): void {
@@ -256,34 +259,34 @@ export class Keepers implements AsyncDisposable {
 
   #deliver(from: NodeId, message: Message): void {
     const { ownership } = this.#options
-    // An owner gives up on a keeper that has not heard of its epoch within a second.
+    // An owner gives up on a replica that has not heard of its epoch within a second.
     if (message.epoch > (ownership.known(message.workload)?.epoch ?? 0)) ownership.catchUp?.()
-    const receiver = this.#led.get(message.workload)?.replication ?? this.#standbyOf(message.workload)
+    const receiver = this.#led.get(message.workload)?.replication ?? this.#followerOf(message.workload)
     receiver?.receive(from, message)
     this.#tickSoon()
   }
 
   async #receiveObject(from: NodeId, { stream }: IncomingObject): Promise<void> {
-    if (![...this.#standbys.keys()].some((workload) => this.#options.ownership.known(workload)?.owner === from))
+    if (![...this.#followers.keys()].some((workload) => this.#options.ownership.known(workload)?.owner === from))
       throw protocolError(`this node keeps nothing for "${from}"`)
     const frames = readFrames(stream, MAX_FRAME_BYTES)
     const head = await frames.next()
     const message = head.done ? undefined : decodeMessage(head.value)
-    const standby = message && this.#standbys.get(message.workload)
+    const follower = message && this.#followers.get(message.workload)
     // An object is verified only at its end, so records are not written before that.
     const isWrite = message?.kind === 'checkpoint' || (message?.kind === 'append' && (await frames.next()).done === true)
-    if (!isWrite || standby === undefined) throw protocolError('an object is no write to a copy on this node')
+    if (!isWrite || follower === undefined) throw protocolError('an object is no write to a copy on this node')
     // A reader that closed the stream would reject the object, and the owner would never hear the reason of a refusal.
-    await standby.write(from, message, { [Symbol.asyncIterator]: () => ({ next: () => frames.next() }) })
+    await follower.write(from, message, { [Symbol.asyncIterator]: () => ({ next: () => frames.next() }) })
   }
 
   async #followWorkload(workload: ReplicatedWorkload, { epoch, workload: id }: Grant): Promise<void> {
     const end = await workload.finished
-    // The last answers of a program that has finished still need the keepers.
+    // The last answers of a program that has finished still need the replicas.
     if (end.kind === 'finished' || this.#led.get(id)?.epoch !== epoch) return
     this.#stopLeading(id)
-    if (end.kind === 'moved') this.#standbys.get(id)?.released()
-    if (end.kind === 'failed') this.#standbys.get(id)?.failed(epoch, end.error)
+    if (end.kind === 'moved') this.#followers.get(id)?.released()
+    if (end.kind === 'failed') this.#followers.get(id)?.failed(epoch, end.error)
   }
 
   async #followPeers(): Promise<void> {
@@ -292,7 +295,7 @@ export class Keepers implements AsyncDisposable {
       if (kind !== 'down') continue
       this.#options.heartbeats.forget(peer.nodeId)
       for (const { replication } of this.#led.values()) replication.disconnected(peer.nodeId)
-      for (const standby of this.#standbys.values()) standby.disconnected(peer.nodeId)
+      for (const follower of this.#followers.values()) follower.disconnected(peer.nodeId)
       this.#tickSoon()
     }
   }

@@ -1,17 +1,17 @@
-// The messages between the owner of a durable workload and its keepers: docs/wire/keepers.md.
+// The messages between the owner of a durable workload and its replicas: docs/wire/keepers.md.
 
 import { ByteReader, ByteWriter, TIMER_MS_MAX } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
 import type { DiskContent, LogRecord, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 
-/** Names one attempt of an owner to write to a keeper. Messages that belong to none have link 0. */
+/** Names one attempt of an owner to write to a replica. Messages that belong to none have link 0. */
 export interface LinkId {
   readonly workload: WorkloadId
   readonly epoch: number
   readonly link: number
 }
 
-/** The keeper draws the `token` for each link, so that a late write cannot reach a later process of that keeper. */
+/** The replica draws the `token` for each link, so that a late write cannot reach a later process of that replica. */
 export type Body =
   | { readonly kind: 'open' | 'heartbeat' | 'resign' | 'alive' | 'draining' | 'resting' }
   | { readonly kind: 'rest'; readonly wakesInMs: number }
@@ -25,8 +25,8 @@ export type Message = LinkId & Body
 
 /** A heartbeat, or the answer to one. */
 export type Beat = LinkId & { readonly kind: (typeof BEAT_KINDS)[number] }
-/** An owner's pulse stands for heartbeats, and a keeper's for their answers. */
-export type Side = 'owner' | 'keeper'
+/** An owner's pulse stands for heartbeats, and a replica's for their answers. */
+export type Side = 'owner' | 'replica'
 /** The messages that are about all workloads of two nodes. */
 export type Pulse =
   | { readonly kind: 'pulse' | 'missing'; readonly side: Side; readonly tokens: readonly number[] }
@@ -37,7 +37,7 @@ export const BEATS_MAX = 64
 export const LISTS_MAX = 1024
 const LIST_BYTES_MAX = 64 << 10
 const BEAT_KINDS = ['heartbeat', 'alive', 'draining'] as const
-/** Their numbers begin at 16, which leaves room for further messages about one workload. */
+/** Their numbers begin at 16, which leaves numbers free for further messages about one workload. */
 const PULSE_KINDS = ['pulse', 'list', 'missing'] as const
 const FIRST_PULSE_KIND = 16
 
@@ -61,7 +61,7 @@ const KINDS = [
   'resting',
 ] as const
 
-/** A `rest` stands for a heartbeat, and asks that it be the last. */
+/** A `rest` counts as a heartbeat, and asks the replica to do without further ones while the workload is idle. */
 export const isHeartbeat = ({ kind }: Message): boolean => kind === 'heartbeat' || kind === 'rest'
 
 /** Sends a short message ahead of all bulk data. */
@@ -70,7 +70,7 @@ export function post(transport: MessageTransport, to: NodeId, id: LinkId, body: 
 }
 
 export function postPulse(transport: MessageTransport, to: NodeId, pulse: Pulse): void {
-  const bytes = new ByteWriter().u8(FIRST_PULSE_KIND + PULSE_KINDS.indexOf(pulse.kind)).flag(pulse.side === 'keeper')
+  const bytes = new ByteWriter().u8(FIRST_PULSE_KIND + PULSE_KINDS.indexOf(pulse.kind)).flag(pulse.side === 'replica')
   if (pulse.kind === 'list') {
     bytes.varint(pulse.token).varint(pulse.beats.length)
     for (const { epoch, kind, link, workload } of pulse.beats) bytes.u8(KINDS.indexOf(kind)).text16(workload).varint(epoch).varint(link)
@@ -93,7 +93,7 @@ export function decodePulse(bytes: Uint8Array): Pulse | undefined {
     return { kind: beat, workload: from.text16(), epoch: from.varint(), link: from.varint() }
   }
   try {
-    const side = from.flag() ? 'keeper' : 'owner'
+    const side = from.flag() ? 'replica' : 'owner'
     const pulse: Pulse =
       kind === 'list'
         ? { kind, side, token: from.varint(), beats: readList(from, readBeat, BEATS_MAX) }

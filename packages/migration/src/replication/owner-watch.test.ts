@@ -25,10 +25,10 @@ function takeOverAtMs(story: Story): number {
   const clock = new ManualClock(0)
   const time = new OwnTime(clock)
   const watch = new OwnerWatch({ clock, time })
-  if (wakesInMs !== undefined) watch.rest(wakesInMs)
+  if (wakesInMs !== undefined) watch.idle(wakesInMs)
   for (let nowMs = 0; nowMs < 100_000; nowMs = clock.monotonicMs()) {
     watch.review(nowMs >= goneAtMs, Math.max(0, nowMs - (story.doubtedAtMs ?? NEVER)))
-    if (nowMs === story.calledAtMs) watch.rouse()
+    if (nowMs === story.calledAtMs) watch.endIdling()
     if (nowMs === story.disconnectedAtMs) watch.disconnected()
     if (watch.isOverdue({ settings: { takeOverMs } } as StoredWorkload, 0)) return nowMs
     time.after(HEARTBEAT_MS, () => undefined)
@@ -57,5 +57,5 @@ test('a watch does not rest once the owner has resigned', () => {
   const watch = new OwnerWatch({ clock, time: new OwnTime(clock) })
   watch.resigned()
   watch.heard()
-  expect([watch.rest(NEVER), watch.isOverdue(undefined, 0)]).toEqual([false, true])
+  expect([watch.idle(NEVER), watch.isOverdue(undefined, 0)]).toEqual([false, true])
 })

@@ -2,34 +2,37 @@ import { APPEND_TIMEOUT_MS, CHECKPOINT_TIMEOUT_MS, HEARTBEAT_MS, LinkedAbort, pa
 import { frameHeader } from '@dwcp/base/moves'
 import { type DiskContent, DwcpError, type LogRecord, type NodeId, type PeerPipe, type StateDisk } from '@dwcp/interface'
 import { openPeerPipe } from '../engine/peer-pipe.js'
-import type { KeepersContext, Stopwatch } from './context.js'
+import type { ReplicatorContext, Stopwatch } from './context.js'
 import { lanesOf } from './copy-lanes.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
 
-type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'tickSoon' | 'time' | 'transport' | 'usesPipe'>
+type LinkOptions = Pick<ReplicatorContext, 'clock' | 'heartbeats' | 'logger' | 'tickSoon' | 'time' | 'transport' | 'usesPipe'>
 
 /** Longer appends travel as objects, which have flow control and need not be repeated. */
 const MESSAGE_BYTES = 64 * 1024
 const PIECE_BYTES = 2 ** 20
-/** A keeper ignores a new owner until it has heard of it from the group. That happens within a migration's pause, so this is short. */
+/**
+ * How soon `open` is first repeated. A replica ignores a new owner until it has heard of it from the group, which happens within a
+ * migration's pause.
+ */
 const FIRST_OPEN_RETRY_MS = 2
 
 /**
  * How far a link has come.
- * - `opening`: the keeper has not said yet what it has.
+ * - `opening`: the replica has not said yet what it has.
  * - `copying`: it is catching up.
  * - `current`: it has every answer, and gets heartbeats.
- * - `resting`: the same, but the workload sleeps, and the keeper has agreed to do without heartbeats.
+ * - `idle`: the same, but the workload sleeps, and the replica has agreed to do without heartbeats.
  */
-type Phase = 'opening' | 'copying' | 'current' | 'resting'
+type Phase = 'opening' | 'copying' | 'current' | 'idle'
 
-/** The disk of a keeper, as the owner writes to it over one link. After its first failure it is closed for good. */
+/** The disk of a replica, as the owner writes to it over one link. After its first failure it is closed for good. */
 export class RemoteDisk implements StateDisk {
-  /** Whether the keeper has asked to be replaced. */
+  /** Whether the replica has asked to be replaced. */
   isDraining = false
-  /** Empty while the link is open. */
+  /** Why the link was closed. It is empty while the link is open. */
   whyClosed = ''
-  /** Whether the keeper is overdue, and its link stays only for the grace period. */
+  /** Whether the replica is overdue, and its link stays only for the grace period. */
   isSilent = false
   readonly #options: LinkOptions
   readonly #to: NodeId
@@ -46,7 +49,7 @@ export class RemoteDisk implements StateDisk {
     readonly synced: PromiseWithResolvers<void>
     waited?: Stopwatch
   }[] = []
-  /** Runs since the first sign of life that the keeper has not answered. */
+  /** Runs since the first sign of life that the replica has not answered. */
   #silence: Stopwatch | undefined
   #phase: Phase = 'opening'
 
@@ -68,10 +71,10 @@ export class RemoteDisk implements StateDisk {
   readonly findsModules = true
 
   get isCaughtUp(): boolean {
-    return this.#phase === 'current' || this.#phase === 'resting'
+    return this.#phase === 'current' || this.#phase === 'idle'
   }
 
-  /** Ends all earlier links to the keeper, and returns what its disk has. */
+  /** Ends all earlier links to the replica, and returns what its disk has. */
   open(): Promise<DiskContent | undefined> {
     const ask = (waitMs: number): void => {
       post(this.#options.transport, this.#to, this.#id, { kind: 'open' })
@@ -81,7 +84,7 @@ export class RemoteDisk implements StateDisk {
     return this.#opened.promise
   }
 
-  /** Tells the keeper that it has every answer. It takes the first heartbeat for that word, so none is sent before. */
+  /** Tells the replica that it has every answer. The first heartbeat says that, so none is sent before. */
   caughtUp(): void {
     this.#phase = 'current'
     post(this.#options.transport, this.#to, this.#id, { kind: 'heartbeat' })
@@ -89,7 +92,7 @@ export class RemoteDisk implements StateDisk {
 
   async append(records: readonly LogRecord[]): Promise<void> {
     this.closed.throwIfAborted()
-    this.#endRest()
+    this.#endIdling()
     const { transport } = this.#options
     const sequence = ++this.#sequence
     const bytes = encodeMessage(this.#id, { kind: 'append', token: this.#token ?? 0, sequence, records })
@@ -101,7 +104,7 @@ export class RemoteDisk implements StateDisk {
     return synced.promise
   }
 
-  /** A keeper without the addon refuses the lanes, so that is no reason for a warning. */
+  /** A replica without the addon refuses the lanes, so that is no reason for a warning. */
   openPipe(): Promise<PeerPipe | undefined> {
     const { workload } = this.#id
     return openPeerPipe(this.#options, this.#to, { name: lanesOf(this.#token ?? 0), class: 'bulk', workload, level: 'debug' })
@@ -114,12 +117,12 @@ export class RemoteDisk implements StateDisk {
 
   receive(message: Message): void {
     if (message.epoch !== this.#id.epoch) return
-    // A keeper that says anything else is waiting for heartbeats. It asks for them without a link.
-    if (message.kind !== 'resting') this.#endRest()
+    // A replica that says anything else is waiting for heartbeats. It asks for them without a link.
+    if (message.kind !== 'resting') this.#endIdling()
     if (message.link !== this.#id.link) return
     this.#silence = undefined
     this.isSilent = false
-    if (message.kind === 'resting' && this.isCaughtUp) this.#phase = 'resting'
+    if (message.kind === 'resting' && this.isCaughtUp) this.#phase = 'idle'
     else if (message.kind === 'synced') {
       const count = this.#pending.findIndex(({ sequence }) => sequence === message.sequence) + 1
       for (const { synced } of this.#pending.splice(0, count)) synced.resolve()
@@ -135,20 +138,20 @@ export class RemoteDisk implements StateDisk {
   /**
    * Sends a sign of life, and repeats an append that may have been lost.
    *
-   * @param limit - After `silenceMs` the keeper is silent, and after `graceMs` more the link fails.
-   * @param wakesInMs - Present if the link may rest.
+   * @param limit - After `silenceMs` the replica is silent, and after `graceMs` more the link fails.
+   * @param wakesInMs - Present if the link may become idle.
    */
   tick({ graceMs, silenceMs }: { readonly silenceMs: number; readonly graceMs: number }, wakesInMs: number | undefined): void {
     const { heartbeats, time, transport } = this.#options
     const [oldest] = this.#pending
-    const mayRest = wakesInMs !== undefined && oldest === undefined && this.#silence === undefined && !this.isDraining
-    if (this.#phase === 'resting' && mayRest) return
-    if (this.#phase === 'resting') this.#phase = 'current'
+    const mayIdle = wakesInMs !== undefined && oldest === undefined && this.#silence === undefined && !this.isDraining
+    if (this.#phase === 'idle' && mayIdle) return
+    if (this.#phase === 'idle') this.#phase = 'current'
     this.isSilent ||= this.#silence?.hasReached(silenceMs) === true
     if (this.#silence?.hasReached(silenceMs + graceMs)) return this.close(`it has been silent for ${Math.round(silenceMs + graceMs)} ms`)
     this.#silence ??= time.stopwatch()
     if (!this.isCaughtUp) post(transport, this.#to, this.#id, { kind: 'open' })
-    else if (mayRest) post(transport, this.#to, this.#id, { kind: 'rest', wakesInMs })
+    else if (mayIdle) post(transport, this.#to, this.#id, { kind: 'rest', wakesInMs })
     else heartbeats.send(this.#to, this.#id, 'heartbeat')
     if (oldest === undefined) return
     if (oldest.waited?.hasReached(APPEND_TIMEOUT_MS)) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)
@@ -165,8 +168,8 @@ export class RemoteDisk implements StateDisk {
     this.#closing.abort(error)
   }
 
-  #endRest(): void {
-    if (this.#phase !== 'resting') return
+  #endIdling(): void {
+    if (this.#phase !== 'idle') return
     this.#phase = 'current'
     this.#options.tickSoon()
   }

@@ -15,12 +15,12 @@ const LONGEST_RETRY_MS = 8_000
  */
 type Standing = 'candidate' | 'awaited' | 'proposed' | 'confirmed'
 
-/** All that the owner of a workload thinks of one other node. */
+/** The owner's record of one other node that has, or is to get, a copy of its workload. */
 export class Replica {
   readonly node: NodeId
-  /** When it has last answered in this epoch. */
+  /** When the node has last answered in this epoch. */
   heardMs: number
-  /** The replica whose place it is to take. That one is dropped as soon as this one has caught up. */
+  /** The replica that this one is to replace. That one is dropped as soon as this one has caught up. */
   replaces: NodeId | undefined
   #standing: Standing
   #link: RemoteDisk | undefined
@@ -40,7 +40,7 @@ export class Replica {
     return this.#standing === 'proposed' || this.#standing === 'confirmed'
   }
 
-  /** Absent after a failure, until the next attempt. */
+  /** The link to the node. It is absent after a failure, until the next attempt. */
   get link(): RemoteDisk | undefined {
     return this.#link
   }
@@ -78,7 +78,7 @@ export class Replica {
     if (this.#standing === 'awaited') this.#standing = 'proposed'
   }
 
-  /** Call this for each listed one when the group has confirmed a list. */
+  /** Call this for each listed replica when the group has confirmed a list. */
   decided(isInList: boolean): void {
     this.#standing = isInList ? 'confirmed' : 'awaited'
     this.replaces = undefined
@@ -99,7 +99,7 @@ export class Replica {
     this.replaces = undefined
   }
 
-  /** Its node has connected anew, so it is tried at once. */
+  /** Call this when the node has connected anew, so that it is tried at once. */
   reconnected(): void {
     this.#failure &&= { ...this.#failure, count: 0, retryAtMs: 0 }
   }

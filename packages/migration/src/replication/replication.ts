@@ -1,6 +1,6 @@
 import { GRACE_MS, LATE_MS, messageOf, onAbort, replicaSilenceMs } from '@dwcp/base'
 import type { Grant, NodeId, ReplicatedWorkload } from '@dwcp/interface'
-import { type KeepersContext, MAX_REPLICAS, type Stopwatch } from './context.js'
+import { MAX_REPLICAS, type ReplicatorContext, type Stopwatch } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
 import { DropCheck } from './drop-check.js'
 import { type Message, post } from './messages.js'
@@ -8,29 +8,31 @@ import { RemoteDisk } from './remote-disk.js'
 import { Replica } from './replica.js'
 import { Resignation } from './resignation.js'
 
-/** How long the copies must have been sound before a better node is looked for. */
+/** How long the copies must have been sound before the owner searches for a better node. */
 const SWAP_AFTER_MS = 10_000
-/** After so many failures in a row, a node is tried as a better keeper only when it has connected anew. Each try may send the whole state. */
+/**
+ * After so many failures in a row, a node is tried as a better replica only when it has connected anew. Each try may send the whole state.
+ */
 const SWAP_FAILURES_MAX = 3
 
 /** The nodes that have a copy of a workload, and how many should have one. Both include the owner. */
-export interface KeepersStatus {
+export interface ReplicaSetStatus {
   readonly keepers: readonly NodeId[]
   readonly wanted: number
-  /** Present while no answer goes out: for lack of copies with `whenFewer: 'wait'`, or since the group cannot drop a failed keeper. */
+  /** Present while no answer goes out: for lack of copies with `whenFewer: 'wait'`, or since the group cannot drop a failed replica. */
   readonly waitsFor?: 'copies' | 'group'
   /** Present while copies are missing: why the last attempt to write to a node has failed. */
   readonly failures?: ReadonlyMap<NodeId, string>
 }
 
 /**
- * Chooses, adds and drops the keepers of a workload that this node owns, for one epoch.
+ * Chooses, adds and drops the replicas of a workload that this node owns, for one epoch.
  *
- * Answers wait for every node that the group may take for a keeper: a node is named to the group only after answers have begun to wait for
- * it, and they stop waiting only after the group has confirmed a list without it.
+ * Answers wait for every node that the group may count in the replica set: a node is named to the group only after answers have begun to
+ * wait for it, and they stop waiting only after the group has confirmed a list without it.
  */
 export class Replication {
-  readonly #options: KeepersContext
+  readonly #options: ReplicatorContext
   readonly #workload: ReplicatedWorkload
   readonly #grant: Grant
   /** The nodes that are listed, have a link, or have failed. The confirmed ones are in the order of the group's record. */
@@ -39,25 +41,25 @@ export class Replication {
   readonly #dropCheck: DropCheck
   readonly #copied = Promise.withResolvers<void>()
   readonly #closing = new AbortController()
-  /** The last list of keepers that was proposed to the group. One that has failed is repeated at the next tick. */
+  /** The last replica set that was proposed to the group. One that has failed is repeated at the next tick. */
   #proposal: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
   #lastLink = COMPARISON_LINK
   /** Runs while all copies are sound. */
   #soundness: Stopwatch | undefined
-  /** Whether a copy waits for its turn in the node's queue. */
+  /** Whether a copy waits in the node's queue. */
   #isQueued = false
   /** Whether the last tick has left nothing to do, and nothing has happened since. */
-  #isResting = false
+  #isIdle = false
   /** How many candidates were given up as silent since a node has last caught up. */
   #silentCandidates = 0
   #lastWanted: number
   /** What the last tick has seen of the parts of `status` that time alone changes. */
   #lastSeen = ''
 
-  /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
-  constructor(options: KeepersContext, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
+  /** @param gone - The previous owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
+  constructor(options: ReplicatorContext, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
     const tickSoon = (): void => {
-      this.#isResting = false
+      this.#isIdle = false
       options.tickSoon()
     }
     this.#options = { ...options, tickSoon }
@@ -66,7 +68,7 @@ export class Replication {
     this.#resignation = new Resignation(options, workload, grant)
     this.#dropCheck = new DropCheck(options, grant.workload, this.#closing.signal, () => this.#reconcile())
     this.#lastWanted = this.#wanted
-    for (const node of (grant.keepers ?? []).filter((keeper) => keeper !== grant.owner)) {
+    for (const node of (grant.keepers ?? []).filter((member) => member !== grant.owner)) {
       this.#replicas.set(node, new Replica(node, 'confirmed', this.#nowMs))
       workload.requireDisk(node)
     }
@@ -77,8 +79,8 @@ export class Replication {
     this.#reconcile()
   }
 
-  /** The keepers that are not known to have failed, and how many there should be. Both include this node. */
-  get status(): KeepersStatus {
+  /** The nodes of the replica set that are not known to have failed, and how many there should be. Both include this node. */
+  get status(): ReplicaSetStatus {
     const sound = this.#confirmed.flatMap(({ fault, node }) => (fault === undefined ? [node] : []))
     const wanted = this.#wanted
     const faults = this.#all.flatMap(({ fault, node }) => (fault === undefined ? [] : [[node, fault] as const]))
@@ -89,9 +91,9 @@ export class Replication {
     return this.#workload.settings.whenFewer === 'wait' && sound.length < this.#lastWanted ? { ...status, waitsFor: 'copies' } : status
   }
 
-  /** For how long a keeper has been silent. It may have taken over since, and have answers that this copy lacks. */
+  /** For how long a replica has been silent. It may have taken over since, and have answers that this copy lacks. */
   get ageMs(): number {
-    const ageMs = Math.max(0, ...this.#listed.map(({ heardMs, link }) => (link?.phase === 'resting' ? 0 : this.#nowMs - heardMs)))
+    const ageMs = Math.max(0, ...this.#listed.map(({ heardMs, link }) => (link?.phase === 'idle' ? 0 : this.#nowMs - heardMs)))
     return ageMs < LATE_MS ? 0 : ageMs
   }
 
@@ -100,8 +102,8 @@ export class Replication {
   }
 
   /** Until when it needs no tick, unless something changes. */
-  get restsUntilMs(): number {
-    return this.#isResting ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY
+  get idleUntilMs(): number {
+    return this.#isIdle ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY
   }
 
   /** How many replicas there should be. */
@@ -121,7 +123,7 @@ export class Replication {
     return [...this.#confirmed, ...this.#all.filter(({ standing }) => standing === 'proposed')]
   }
 
-  /** Those that have a link, and are not listed. */
+  /** The replicas that have a link, and are not listed. */
   get #newcomers(): readonly Replica[] {
     return this.#all.filter(({ isListed, link }) => !isListed && link !== undefined)
   }
@@ -166,8 +168,8 @@ export class Replication {
     const { isAsleep = false, wakesInMs } = this.#workload.durableStats()
     const resigns = this.#resignation.tick(this.#mustDrop, this.#confirmed.length > 0)
     // A workload that does not say when it has woken would stay without heartbeats.
-    const mayRest = isAsleep && (wakesInMs ?? 0) > 0 && this.#workload.onChange !== undefined && this.#resignation.isUntroubled
-    for (const replica of this.#all) this.#tickLink(replica, isAsleep, mayRest ? wakesInMs : undefined)
+    const mayIdle = isAsleep && (wakesInMs ?? 0) > 0 && this.#workload.onChange !== undefined && this.#resignation.isUntroubled
+    for (const replica of this.#all) this.#tickLink(replica, isAsleep, mayIdle ? wakesInMs : undefined)
     for (const { link, node } of this.#listed) if (link === undefined) heartbeats.send(node, noLink, 'heartbeat')
     if (resigns) for (const { node } of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
     if (this.#proposal === 'failed') this.#proposal = 'to repeat'
@@ -181,10 +183,10 @@ export class Replication {
     this.#lastSeen = seen
     this.#improve()
     this.#reconcile()
-    this.#isResting = mayRest && this.#isSettled && this.#confirmed.every(({ link }) => link?.phase === 'resting')
+    this.#isIdle = mayIdle && this.#isSettled && this.#confirmed.every(({ link }) => link?.phase === 'idle')
   }
 
-  /** Stops writing to the keepers. Answers go on waiting for them, which is what fences a former owner. */
+  /** Stops writing to the replicas. Answers go on waiting for them, which is what fences a previous owner. */
   close(): void {
     this.#closing.abort()
     for (const { link } of this.#all) link?.close('this node no longer runs the workload')
@@ -196,26 +198,26 @@ export class Replication {
     if (link === undefined) return
     if (!this.#isMember(node)) return link.close('it is no longer a member of the group')
     if (hasFailedDisk?.(node)) return link.close('its disk has failed')
-    // A listed keeper takes over if only its link is cut. That costs a sleeper nothing, but a machine would reboot.
+    // A listed replica takes over if only its link is cut. That costs a sleeping workload nothing, but a machine would reboot.
     const hasGrace = isAsleep && (link.phase !== 'opening' || (standing === 'confirmed' && !hasFailed))
     const silenceMs = replicaSilenceMs(this.#workload.settings.takeOverMs)
     // If one candidate after the other is late, their hosts are busy, and each attempt makes them busier. So each gets twice as long.
     const doublings = standing === 'candidate' && link.phase === 'opening' ? this.#silentCandidates : 0
     const limit = { silenceMs, graceMs: hasGrace ? GRACE_MS : Math.min(silenceMs * (2 ** doublings - 1), GRACE_MS) }
-    const mayRest = wakesInMs !== undefined && standing === 'confirmed' && membership?.isGone(node) === false
-    link.tick(limit, mayRest ? wakesInMs : undefined)
+    const mayIdle = wakesInMs !== undefined && standing === 'confirmed' && membership?.isGone(node) === false
+    link.tick(limit, mayIdle ? wakesInMs : undefined)
   }
 
-  /** Begins to copy to a node that is better than one of the keepers. */
+  /** Begins to copy to a node that is better than one of the replicas. */
   #improve(): void {
     this.#soundness = this.#isSettled ? (this.#soundness ?? this.#options.time.stopwatch()) : undefined
     if (this.#soundness === undefined || this.#soundness.elapsedMs < SWAP_AFTER_MS) return
     this.#soundness.reset()
     const mayTry = (node: NodeId): boolean => this.#failuresOf(node) < SWAP_FAILURES_MAX
-    const keepers = this.#confirmed.map(({ node }) => node)
-    const swap = this.#options.betterKeeper?.(this.#grant.workload, keepers, mayTry)
+    const replicas = this.#confirmed.map(({ node }) => node)
+    const swap = this.#options.betterKeeper?.(this.#grant.workload, replicas, mayTry)
     if (swap === undefined || !this.#mayConnect(swap.to) || !mayTry(swap.to)) return
-    this.#copyInTurn(() => {
+    this.#queueCopy(() => {
       if (!this.#isSettled || !this.#mayConnect(swap.to)) return []
       this.#replicaOf(swap.to).replaces = swap.from
       return [swap.to]
@@ -224,13 +226,13 @@ export class Replication {
 
   #reconcile(): void {
     if (this.#isClosed) return
-    // A keeper is tried again as long as it is listed, because it cannot be dropped while the group has no majority.
+    // A replica is tried again as long as it is listed, because it cannot be dropped while the group has no majority.
     for (const { node } of this.#listed) if (this.#mayConnect(node)) void this.#connect(node)
     const expectsMore = this.#recruit()
     if (!expectsMore || this.#proposal === 'failed' || this.#confirmed.length >= this.#wanted) this.#copied.resolve()
     if (this.#proposal === 'pending' || this.#proposal === 'failed') return
     const best = this.#choose(expectsMore)
-    // A keeper that has failed or is behind holds answers up, so it waits for no comparison.
+    // A replica that has failed or is behind holds answers up, so it waits for no comparison.
     const leaving = this.#listed.filter((one) => one.link?.isCaughtUp === true && !one.link.isSilent && !best.includes(one))
     const isHeld = !this.#dropCheck.allows(best, leaving)
     const chosen = isHeld ? this.#besides(leaving, best) : best
@@ -241,7 +243,7 @@ export class Replication {
       for (const replica of this.#newcomers) if (!isSwapping(replica)) this.#drop(replica)
   }
 
-  /** Begins to copy to as many nodes as are missing. @returns false if no further keeper can be expected soon. */
+  /** Begins to copy to as many nodes as are missing. @returns false if no further replica can be expected soon. */
   #recruit(): boolean {
     const isUseful = (one: Replica): boolean => one.link !== undefined && this.#isWanted(one) && !(one.isListed && one.hasFailed)
     const missing = (): number => Math.max(0, this.#wanted - this.#all.filter(isUseful).length)
@@ -252,7 +254,7 @@ export class Replication {
       this.#options.candidates(workload).filter((node) => node !== owner && !this.#replicas.get(node)?.isListed)
     const present = candidates()
     if (present.some((node) => this.#mayConnect(node)))
-      this.#copyInTurn(() =>
+      this.#queueCopy(() =>
         candidates()
           .filter((node) => this.#mayConnect(node))
           .toSorted((one, other) => this.#failuresOf(one) - this.#failuresOf(other))
@@ -262,8 +264,8 @@ export class Replication {
     return this.#proposal === 'pending' || present.some((node) => this.#failuresOf(node) < 2)
   }
 
-  /** @param choose - Names the nodes when the turn has come, since much may have changed by then. */
-  #copyInTurn(choose: () => readonly NodeId[]): void {
+  /** @param choose - Names the nodes when the queue starts the copy, since much may have changed by then. */
+  #queueCopy(choose: () => readonly NodeId[]): void {
     const copy = async (): Promise<unknown> => {
       this.#isQueued = false
       return this.#isClosed || Promise.all(choose().map((node) => this.#connect(node)))
@@ -277,18 +279,21 @@ export class Replication {
     )
   }
 
-  /** The nodes that should be the other keepers now. */
+  /** The nodes that should be the replicas now. */
   #choose(expectsMore: boolean): readonly Replica[] {
     const sound = [...this.#listed, ...this.#newcomers].filter((replica) => this.#isSound(replica))
     const isReplaced = ({ node }: Replica): number => Number(sound.some(({ replaces }) => replaces === node))
     if (sound.length >= this.#wanted) return sound.toSorted((one, other) => isReplaced(one) - isReplaced(other)).slice(0, this.#wanted)
-    // While answers wait, a failed keeper still has all of them, so it keeps its right to take over.
+    // While answers wait, a failed replica still has all of them, so it keeps its right to take over.
     const stays = (replica: Replica): boolean =>
       this.#workload.settings.whenFewer === 'wait' || (!replica.hasFailed && (expectsMore || !this.#isLeaving(replica)))
     return [...new Set([...sound, ...this.#listed.filter(stays)])].slice(0, MAX_REPLICAS)
   }
 
-  /** The keepers while some cannot leave yet. A newcomer is listed only if one is missing, since its copy may repeat the owner's damage. */
+  /**
+   * Chooses the replicas while some of them cannot leave yet. A newcomer is listed only if one is missing, since its copy may repeat the
+   * owner's damage.
+   */
   #besides(leaving: readonly Replica[], best: readonly Replica[]): readonly Replica[] {
     const listed = this.#listed.filter((one) => leaving.includes(one) || best.includes(one))
     return [...new Set([...listed, ...best])].slice(0, Math.max(listed.length, this.#wanted))
@@ -349,13 +354,13 @@ export class Replication {
     if (replica.link !== link) return
     const { logger, onChange, tickSoon } = this.#options
     const { workload } = this.#grant
-    const isNews = !replica.hasFailed
+    const isFirstFailure = !replica.hasFailed
     if (replica.standing === 'candidate' && link.isSilent) this.#silentCandidates++
     if (!replica.isListed) this.#dismiss(replica)
     if (this.#isClosed) return
     replica.failed(link.whyClosed, this.#nowMs)
-    if (isNews) logger.warn({ workload, node: replica.node, error: link.closed.reason }, 'a copy of the workload cannot be written')
-    if (isNews) onChange(workload)
+    if (isFirstFailure) logger.warn({ workload, node: replica.node, error: link.closed.reason }, 'a copy of the workload cannot be written')
+    if (isFirstFailure) onChange(workload)
     tickSoon()
     this.#reconcile()
   }

@@ -1,6 +1,6 @@
 import { cutOffLimitMs, HEARTBEAT_MS, STALL_MS, stuckLimitMs } from '@dwcp/base'
 import type { Grant, ReplicatedWorkload } from '@dwcp/interface'
-import type { KeepersContext, Stopwatch } from './context.js'
+import type { ReplicatorContext, Stopwatch } from './context.js'
 
 /**
  * What may keep an owner from going on.
@@ -14,14 +14,14 @@ type Trouble = 'stuck' | 'full' | 'group'
 export class Resignation {
   /** Whether a question to the group is unanswered. */
   isAskingGroup = false
-  readonly #options: KeepersContext
+  readonly #options: ReplicatorContext
   readonly #workload: ReplicatedWorkload
   readonly #grant: Grant
   /** Each runs since the first tick that has seen the trouble. */
   readonly #troubles = new Map<Trouble, Stopwatch>()
   #reason: string | undefined
 
-  constructor(options: KeepersContext, workload: ReplicatedWorkload, grant: Grant) {
+  constructor(options: ReplicatorContext, workload: ReplicatedWorkload, grant: Grant) {
     this.#options = options
     this.#workload = workload
     this.#grant = grant
@@ -43,16 +43,16 @@ export class Resignation {
     const { isStoppedForMove = false, state } = this.#workload.durableStats()
     const needsGroup = isStoppedForMove || mustDropReplica
     if (needsGroup && this.#troubles.has('group') && !this.isAskingGroup) void this.#askGroup()
-    this.#note('group', needsGroup)
-    this.#note('full', state === 'disk full')
-    this.#note('stuck', hasFailedDisk?.(transport.self) === true || isStuck?.(workload) === true)
+    this.#record('group', needsGroup)
+    this.#record('full', state === 'disk full')
+    this.#record('stuck', hasFailedDisk?.(transport.self) === true || isStuck?.(workload) === true)
     const reason = hasReplica ? this.#why() : undefined
     if (reason !== undefined && reason !== this.#reason) logger.warn({ workload, reason }, 'this node asks a replica to take over')
     this.#reason = reason
     return reason !== undefined
   }
 
-  #note(trouble: Trouble, holds: boolean): void {
+  #record(trouble: Trouble, holds: boolean): void {
     if (!holds) this.#troubles.delete(trouble)
     else if (!this.#troubles.has(trouble)) this.#troubles.set(trouble, this.#options.time.stopwatch())
   }
@@ -67,7 +67,7 @@ export class Resignation {
     return lasts('group', cutOffLimitMs(takeOverMs) - HEARTBEAT_MS) ? 'its group does not answer' : undefined
   }
 
-  /** If only the link to the group's leader has failed, the keepers still hear this owner, and would wait for it without end. */
+  /** If only the link to the group's leader has failed, the replicas still hear this owner, and would wait for it without end. */
   async #askGroup(): Promise<void> {
     this.isAskingGroup = true
     if (await this.#options.ownership.current(this.#grant.workload).catch(() => undefined)) this.#troubles.delete('group')

@@ -2,7 +2,7 @@ import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS,
 import { protocolError } from '@dwcp/base/moves'
 import { encodeEnding, type Grant, type NodeId, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
 import { awaitComparison } from './await-comparison.js'
-import { type KeepersContext, MAX_REPLICAS } from './context.js'
+import { MAX_REPLICAS, type ReplicatorContext } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
 import { isLeftOver } from './left-over.js'
@@ -22,7 +22,7 @@ export interface NodeState {
 }
 
 /**
- * What a standby is doing.
+ * What a follower is doing.
  * - `following`: it writes what the owner sends.
  * - `checking`: it does the same, and asks the group whether the owner's silence calls for more.
  * - `taking over`: it asks the group for the next epoch, compares the copies, and resumes the workload.
@@ -36,18 +36,18 @@ type Step = 'following' | 'checking' | 'taking over' | 'deleting'
  * What this process has done with the workload in the present epoch.
  * - `none`: nothing, or it has freed the workload and is to resume it.
  * - `runs`: it has started the workload. If that is then closed, that is on purpose.
- * - `failed`: it cannot go on from its copy, and asks the other keepers to take over.
- * - `outdated`: its copy is too old, and no other is newer. It stays the owner, so that an operator knows where to give an order.
+ * - `failed`: it cannot go on from its copy, and asks the replicas to take over.
+ * - `outdated`: its copy is too old, and no other is newer. It stays the owner, so that an operator knows where to give a command.
  */
 type Role = 'none' | 'runs' | 'failed' | 'outdated'
 
 /** This node's copy of one workload. It lets the owner write to it, takes the workload over when the owner is gone, and deletes it. */
-export class Standby {
+export class Follower {
   /** The node from which this one is taking over. */
-  formerOwner: NodeId | undefined
+  previousOwner: NodeId | undefined
   /** Whether there is neither a copy nor a reason to expect one. */
   isGone = false
-  readonly #options: KeepersContext
+  readonly #options: ReplicatorContext
   readonly #node: NodeState
   /** The newest record of the group that this node has heard of. */
   #grant: Grant
@@ -60,10 +60,10 @@ export class Standby {
    * What an earlier process has left may have come back from a snapshot of the disk.
    */
   #isProven = false
-  /** Present while a take-over asks the other keepers what they have. */
+  /** Present while a take-over asks the other nodes of the replica set what they have. */
   #comparison: CopyComparison | undefined
   /** Wakes that comparison at each answer, each heartbeat and each new record. */
-  readonly #news = new Notifier()
+  readonly #updates = new Notifier()
   readonly #watch: OwnerWatch
   /** When an owner has last said that this copy has every answer. */
   #currentMs: number | undefined
@@ -72,7 +72,7 @@ export class Standby {
   /** How long it waits after the next failure. */
   #retryMs = FIRST_RETRY_MS
 
-  constructor(options: KeepersContext, node: NodeState, grant: Grant) {
+  constructor(options: ReplicatorContext, node: NodeState, grant: Grant) {
     this.#options = options
     this.#node = node
     this.#grant = grant
@@ -80,17 +80,17 @@ export class Standby {
   }
 
   get keepsForOther(): boolean {
-    return this.#isKeeper && !this.#isOwner
+    return this.#isInReplicaSet && !this.#isOwner
   }
 
   get ageMs(): number | undefined {
-    if (this.#watch.isAtEase) return 0
+    if (this.#watch.isIdleWithoutDoubt) return 0
     return this.#currentMs === undefined ? undefined : this.#nowMs - this.#currentMs
   }
 
   /** Until when it needs no tick, unless something changes. */
-  get restsUntilMs(): number {
-    return this.#watch.restsUntilMs ?? Number.NEGATIVE_INFINITY
+  get idleUntilMs(): number {
+    return this.#watch.idleUntilMs ?? Number.NEGATIVE_INFINITY
   }
 
   get isOwnerOverdue(): boolean {
@@ -102,7 +102,10 @@ export class Standby {
     return this.#grant.ended !== undefined && isLeftOver(this.#grant, this.#listed)
   }
 
-  /** Whether the next record of the name may be of an epoch that is not durable. Such a one gives a leftover copy up. */
+  /**
+   * Whether the group's next record of this name may be of a workload that is not durable. No watcher hears of that, and it makes a
+   * leftover copy obsolete.
+   */
   get mustPoll(): boolean {
     return this.#grant.keepers === undefined || this.isLeftOver
   }
@@ -115,18 +118,21 @@ export class Standby {
     return this.#options.store.list(this.#grant.workload).find(({ id }) => id === this.#grant.workload)
   }
 
-  /** Otherwise the owner must keep sending heartbeats, to hear that something is wrong with this copy or its node. */
-  get #mayRest(): boolean {
-    const isFollowing = this.keepsForOther && this.#writer?.isClosed === false && this.#keepers.includes(this.#grant.owner)
+  /**
+   * Whether this node can do without heartbeats. If not, the owner must keep sending them, to hear that something is wrong with this copy
+   * or its node.
+   */
+  get #mayIdle(): boolean {
+    const isFollowing = this.keepsForOther && this.#writer?.isClosed === false && this.#replicaSet.includes(this.#grant.owner)
     return isFollowing && !this.#node.isDraining && this.#options.membership !== undefined
   }
 
-  get #otherKeepers(): readonly NodeId[] {
-    return this.#keepers.filter((node) => node !== this.#options.transport.self)
+  get #otherNodes(): readonly NodeId[] {
+    return this.#replicaSet.filter((node) => node !== this.#options.transport.self)
   }
 
-  /** A node that was removed from the group is no keeper, although a record may still list it. */
-  get #keepers(): readonly NodeId[] {
+  /** A node that was removed from the group is not in the replica set, although a record may still list it. */
+  get #replicaSet(): readonly NodeId[] {
     const members = this.#options.members?.() ?? []
     return (this.#grant.keepers ?? []).filter((node) => members.length === 0 || members.includes(node))
   }
@@ -139,7 +145,7 @@ export class Standby {
     return this.#grant.ended === undefined && this.#grant.owner === this.#options.transport.self
   }
 
-  get #isKeeper(): boolean {
+  get #isInReplicaSet(): boolean {
     return this.#grant.ended === undefined && this.#grant.keepers?.includes(this.#options.transport.self) === true
   }
 
@@ -150,31 +156,31 @@ export class Standby {
       this.#watch.beginEpoch(this.#role === 'runs' && grant.active && grant.ended === undefined)
       this.#role = 'none'
     }
-    const wasKeeper = this.#isKeeper
+    const wasInReplicaSet = this.#isInReplicaSet
     this.#grant = grant
-    // An owner names a keeper only when it has caught up. Owners of former versions send no heartbeat at that moment.
-    if (!wasKeeper && this.#isKeeper && this.#writer !== undefined) this.#isProven = true
+    // An owner names a replica only when it has caught up. Owners of earlier versions send no heartbeat at that moment.
+    if (!wasInReplicaSet && this.#isInReplicaSet && this.#writer !== undefined) this.#isProven = true
     // A machine arrives beside the copy, which stays as old as it was if the arrival fails.
-    if (!wasKeeper && this.#isOwner && this.#listed?.outlivesNode) this.#isProven = false
+    if (!wasInReplicaSet && this.#isOwner && this.#listed?.outlivesNode) this.#isProven = false
     this.isGone = false
-    this.#news.notify()
+    this.#updates.notify()
     this.review()
   }
 
   /** Whether this node and that one both have a copy. */
   sharesWith(node: NodeId): boolean {
-    return this.#isKeeper && this.#grant.keepers?.includes(node) === true
+    return this.#isInReplicaSet && this.#grant.keepers?.includes(node) === true
   }
 
-  /** Ends the rest of a sleeper's copy if it is over, or no longer allowed. */
+  /** Stops idling if the time for that is over, or if it is no longer allowed. */
   review(): void {
     const { membership } = this.#options
     this.#watch.review(membership?.isGone(this.#grant.owner) === true, membership?.doubtedMs?.(this.#grant.owner))
-    if (this.#watch.restsUntilMs !== undefined && !this.#mayRest) this.#watch.rouse()
+    if (this.#watch.idleUntilMs !== undefined && !this.#mayIdle) this.#watch.endIdling()
   }
 
   called(): void {
-    this.#watch.rouse()
+    this.#watch.endIdling()
   }
 
   started(epoch: number): void {
@@ -182,7 +188,7 @@ export class Standby {
     if (epoch === this.#grant.epoch) this.#role = 'runs'
   }
 
-  /** Notes that the workload was freed although this node still owns it, so that it is resumed. */
+  /** Records that the workload was freed although this node still owns it, so that it is resumed. */
   released(): void {
     this.#role = 'none'
   }
@@ -191,7 +197,10 @@ export class Standby {
     this.#role = 'failed'
   }
 
-  /** Leaves the workload to the other keepers, unless its copy is outdated. If none of them takes it, this node tries again later. */
+  /**
+   * Leaves the workload to the other nodes of the replica set, unless its copy is outdated. If none of them takes it, this node tries again
+   * later.
+   */
   failed(epoch: number, error: unknown): void {
     this.#options.logger.error({ workload: this.#grant.workload, error }, 'the workload cannot resume from the disk of this node')
     this.#retryAtMs = this.#nowMs + this.#retryMs
@@ -216,7 +225,7 @@ export class Standby {
     const { ended, epoch, owner } = this.#grant
     if (this.#comparison !== undefined) {
       this.#comparison.receive(from, message)
-      this.#news.notify()
+      this.#updates.notify()
     }
     if (from !== owner || message.epoch !== epoch || ended !== undefined) return
     if (message.kind === 'resign' || (isHeartbeat(message) && this.#options.members?.().includes(from) === false)) {
@@ -228,7 +237,7 @@ export class Standby {
     if (isHeartbeat(message) && message.link === link && link > 0) {
       this.#isProven = true
       this.#currentMs = this.#nowMs
-      if (message.kind === 'rest' && this.#mayRest && this.#watch.rest(message.wakesInMs)) {
+      if (message.kind === 'rest' && this.#mayIdle && this.#watch.idle(message.wakesInMs)) {
         post(this.#options.transport, from, message, { kind: 'resting' })
         return this.review()
       }
@@ -250,13 +259,13 @@ export class Standby {
     this.#options.clock.after(DISCONNECTED_MS + 2, () => void this.check())
   }
 
-  /** Asks a silent owner for heartbeats, since it may think that this node rests. */
+  /** Asks a silent owner for heartbeats, since it may think that this node is idle. */
   askOwner(): void {
     if (this.keepsForOther && !this.#isFencing && this.#watch.isSilent)
       this.#options.heartbeats.send(this.#grant.owner, { ...this.#grant, link: 0 }, 'alive')
   }
 
-  /** Tells the keepers of a workload that this node owns, but does not run now, whether they should wait for it. */
+  /** Tells the replicas of a workload that this node owns, but does not run now, whether they should wait for it. */
   announce(): void {
     const { workload } = this.#grant
     const hasFailed = this.#role === 'failed' || this.#options.hasFailedDisk?.(this.#options.transport.self)
@@ -264,11 +273,11 @@ export class Standby {
     const isStaying = this.#role === 'runs' || this.#role === 'outdated'
     if (!this.#isOwner || !(isLeaving || isStaying || this.#isFencing || this.#options.isHere(workload))) return
     const noLink = { ...this.#grant, link: 0 }
-    for (const node of this.#otherKeepers)
+    for (const node of this.#otherNodes)
       if (isLeaving) post(this.#options.transport, node, noLink, { kind: 'resign' })
       else this.#options.heartbeats.send(node, noLink, 'heartbeat')
-    this.#comparison?.ask(this.#otherKeepers)
-    this.#news.notify()
+    this.#comparison?.ask(this.#otherNodes)
+    this.#updates.notify()
   }
 
   /** Takes the workload over, or deletes the copy, if it is time for that. */
@@ -284,8 +293,8 @@ export class Standby {
       const grant = await ownership.current(workload)
       if (grant !== undefined) this.update(grant)
       if (!this.#isUnattended() || !this.#isDue(stored)) return
-      this.#step = this.#isKeeper ? 'taking over' : 'deleting'
-      await (this.#isKeeper ? this.#takeOver(this.#grant) : this.#delete(stored))
+      this.#step = this.#isInReplicaSet ? 'taking over' : 'deleting'
+      await (this.#isInReplicaSet ? this.#takeOver(this.#grant) : this.#delete(stored))
     } catch (error) {
       if (!this.#node.closing.aborted) logger.warn({ workload, error }, 'the fate of a copy could not be settled; trying again')
     } finally {
@@ -303,7 +312,8 @@ export class Standby {
     const { owner, workload } = this.#grant
     if (this.#isFencing) return
     if (isHere(workload)) return this.#options.onKeptOut?.(workload)
-    if (this.#node.isDraining && !this.#isKeeper) return post(transport, owner, message, { kind: 'closed', reason: 'it is being drained' })
+    if (this.#node.isDraining && !this.#isInReplicaSet)
+      return post(transport, owner, message, { kind: 'closed', reason: 'it is being drained' })
     this.isGone = false
     const follows = (epoch: number): boolean => !this.#isFencing && epoch === this.#grant.epoch && this.#grant.ended === undefined
     this.#writer = new CopyWriter({ ...this.#options, follows }, owner, message, this.#writer?.close())
@@ -323,16 +333,16 @@ export class Standby {
   }
 
   #isDue(stored: StoredWorkload | undefined): boolean {
-    return this.#isKeeper ? this.#isTakeOverDue(stored) : this.#isDeletionDue(stored)
+    return this.#isInReplicaSet ? this.#isTakeOverDue(stored) : this.#isDeletionDue(stored)
   }
 
-  /** Asked only on a node that the group lists as a keeper. */
+  /** Asked only on a node that the group lists in the replica set. */
   #isTakeOverDue(stored: StoredWorkload | undefined): boolean {
     const { owner } = this.#grant
     if (this.#nowMs < this.#retryAtMs || (stored?.outlivesNode && this.#options.isHostGoingDown?.())) return false
     if (this.#isOwner) return true
     if (this.#isForbidden || this.#options.hasFailedDisk?.(this.#options.transport.self)) return false
-    const rank = this.#keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
+    const rank = this.#replicaSet.filter((node) => node !== owner).indexOf(this.#options.transport.self)
     return this.#watch.isOverdue(stored, rank * STAGGER_MS)
   }
 
@@ -344,54 +354,57 @@ export class Standby {
     if (ended !== undefined) return !isLeftOver(this.#grant, stored)
     // A start or a restore that has not come that far may still fail.
     if (!active) return false
-    // While keepers are missing, this node may become one again, and then needs only what is new.
-    return (this.#keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#watch.silentMs >= SPARE_COPY_MS
+    // While replicas are missing, this node may become one again, and then needs only what is new.
+    return (this.#replicaSet.length > this.#replicasOf(stored) || this.#isForbidden) && this.#watch.silentMs >= SPARE_COPY_MS
   }
 
-  async #takeOver(former: Grant): Promise<void> {
+  async #takeOver(previous: Grant): Promise<void> {
     const { logger, ownership, resume, store, transport } = this.#options
-    const { active, epoch, keepers = [], owner, workload } = former
+    const { active, epoch, keepers = [], owner, workload } = previous
     await this.#writer?.close()
     const stored = await store.find(workload)
     if (stored === undefined && !active && keepers.length === 1 && this.#isOwner)
-      return ownership.end(former, encodeEnding('lost', 'the process that created it ended before it had stored it'))
-    // The last keeper tries a damaged copy all the same, so that its node can report what is wrong.
+      return ownership.end(previous, encodeEnding('lost', 'the process that created it ended before it had stored it'))
+    // The last node of the replica set tries a damaged copy all the same, so that its node can report what is wrong.
     const needsOther = stored?.content === undefined && keepers.length > 1
-    // If no other keeper has taken over since the last try, none may have a copy. Only an owner can ask them, and report the loss.
-    const mayAsk = this.#role === 'failed' && (this.#isOwner || !this.#keepers.includes(owner))
+    // If no other node has taken over since the last try, none may have a copy. Only an owner can ask them, and report the loss.
+    const mayAsk = this.#role === 'failed' && (this.#isOwner || !this.#replicaSet.includes(owner))
     if (needsOther && !mayAsk) return this.failed(epoch, new Error('its copy is missing or damaged'))
-    const grant = await this.#succeed(former)
+    const grant = await this.#succeed(previous)
     if (grant === undefined || this.#node.closing.aborted) return
     if ((needsOther || (!this.#isProven && !stored?.isRunning)) && !(await this.#isNewest(grant, stored))) return
-    this.formerOwner = owner === transport.self ? undefined : owner
-    if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'the workload fails over to this node')
-    if (this.formerOwner !== undefined) this.#options.onFailover?.(grant, owner)
+    this.previousOwner = owner === transport.self ? undefined : owner
+    if (this.previousOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'the workload fails over to this node')
+    if (this.previousOwner !== undefined) this.#options.onFailover?.(grant, owner)
     try {
       invariant(grant.epoch > epoch && grant.owner === transport.self, 'a workload is resumed only in a new epoch of this node')
-      // A keeper may have been buried meanwhile.
+      // A node of the replica set may have been declared dead meanwhile.
       await resume(this.#grant.epoch === grant.epoch ? this.#grant : grant)
       this.#retryMs = FIRST_RETRY_MS
     } catch (error) {
-      // A node closes its workloads before its keepers.
+      // A node closes its workloads before its replicator.
       if (!this.#node.closing.aborted && codeOf(error) !== 'ERR_CORE_CLOSED') this.failed(grant.epoch, error)
     } finally {
-      this.formerOwner = undefined
+      this.previousOwner = undefined
     }
   }
 
-  /** Resolves with true when no other keeper can have a newer copy, and with false when this node no longer owns the workload. */
+  /**
+   * Resolves with true when no other node of the replica set can have a newer copy, and with false when this node no longer owns the
+   * workload.
+   */
   async #isNewest(grant: Grant, stored: StoredWorkload | undefined): Promise<boolean> {
     const { logger, members, onCompared, transport } = this.#options
     const { epoch, workload } = grant
-    // A keeper that has failed shortly before its owner is no longer listed, and may still have the newest copy.
-    const isShort = this.#otherKeepers.length < Math.min(this.#replicasOf(stored), MAX_REPLICAS)
+    // A replica that has failed shortly before its owner is no longer listed, and may still have the newest copy.
+    const isShort = this.#otherNodes.length < Math.min(this.#replicasOf(stored), MAX_REPLICAS)
     const others = isShort ? (members?.() ?? []).filter((node) => node !== transport.self) : []
     this.#comparison = new CopyComparison(transport, grant, stored?.content, others)
     const isNewest = await awaitComparison(this.#options, grant, this.#comparison, {
       isOwner: () => this.#isOwner && this.#grant.epoch === epoch,
-      otherKeepers: () => this.#otherKeepers,
+      otherNodes: () => this.#otherNodes,
       update: (next) => this.update(next),
-      news: () => unlessAborted(this.#node.closing, this.#news.wait()),
+      nextUpdate: () => unlessAborted(this.#node.closing, this.#updates.wait()),
     }).finally(() => (this.#comparison = undefined))
     if (isNewest) onCompared?.(workload, stored?.content !== undefined)
     else if (this.#grant.ended === undefined)
@@ -413,7 +426,7 @@ export class Standby {
     const grant = this.#grant
     await this.#writer?.close()
     if (grant !== this.#grant || this.#options.isHere(grant.workload)) return
-    invariant(!this.#isKeeper, 'a copy is deleted only when the group no longer lists its node as a keeper')
+    invariant(!this.#isInReplicaSet, 'a copy is deleted only when the group no longer lists its node as a keeper')
     invariant((stored?.content?.ends.at(-1)?.term ?? 0) <= grant.epoch, 'a copy is deleted only by a record that is as new as the copy')
     await this.#options.store.remove(grant.workload)
     this.isGone = grant === this.#grant

@@ -54,7 +54,7 @@ export async function move(
   try {
     const report = await mover.migrate(workload, target, { ...options, onTarget })
     // The next command looks for the workload in this node's view of the fleet.
-    if (!report.isOff && beyond === 'addresses') await scheduler.awaitNews(workload, report.to)
+    if (!report.isOff && beyond === 'addresses') await scheduler.awaitUpdate(workload, report.to)
     return report
   } catch (error) {
     if (beyond !== 'clusters' || to !== 'auto' || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error

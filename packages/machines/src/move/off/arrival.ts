@@ -22,7 +22,7 @@ export class Arrival implements HostingTarget {
   }
 
   get former(): Digest | undefined {
-    return this.#running.former
+    return this.#running.keptState
   }
 
   get extensions(): readonly string[] {
@@ -44,7 +44,8 @@ export class Arrival implements HostingTarget {
         `${message}. If it is no longer needed, delete it: dwcp delete-disks ${lineage.id} --on <target>`,
       )
     }
-    // A crash can leave the outcome of a move unmarked. If the same disks now come from another node, they went on there.
+    // A crash can keep the outcome of a move out of the marker file. If the same disks now come from another node, the machine has gone on
+    // there.
     const isOutdated = mark !== undefined && own?.identity === lineage.identity && own.generation <= lineage.generation
     const run = isOutdated ? mark.run : manifest.requires['run']
     if (manifest.version === OFF_FORMAT_VERSION) {

@@ -24,10 +24,10 @@ export interface CarriedFile {
 
 interface ExportParts {
   readonly pipe: PagePipe | undefined
-  /** Undefined if the target takes no notes. It then gets each page, in their order. */
+  /** The target's replies. It is undefined if the target cannot compare, which then gets all pages in their order. */
   readonly target: ExportTarget | undefined
   readonly reused: Reused
-  /** Hears of the bytes that were sent, or that the target had. */
+  /** Is called with the bytes that were sent, or that the target had. */
   readonly onDone: (bytes: number) => void
 }
 
@@ -37,9 +37,9 @@ const CHUNK_BYTES = 1 << 20
 /** A pipe is given so many bytes at a time, which is as much as one of its runs can take. */
 const PIPED_BYTES = 256 << 20
 /** After so many bytes, the speed of comparing is known. */
-const TELLING_BYTES = 128 << 20
+const SAMPLE_BYTES = 128 << 20
 
-/** Sends one file of a machine that is off. It leaves out the holes, and what the target finds in an old copy or an image. */
+/** Sends one file of a machine that is off. It leaves out the holes, and what the target finds in an old copy or a disk image. */
 export class FileExport implements AsyncDisposable {
   readonly #carried: CarriedFile
   readonly #file: FileHandle
@@ -68,9 +68,9 @@ export class FileExport implements AsyncDisposable {
     const { lengthBytes, name, path } = this.#carried
     const { target } = this.#parts
     if (target !== undefined && name !== VARIABLES) yield* this.#compare(target, 'disk', this.#wholePagesOf(mapImage(path, 'qcow2')))
-    if (target !== undefined) yield* this.#compare(target, 'file', this.#rest())
-    const rest = target === undefined ? [{ offsetBytes: 0, lengthBytes: this.#wholeBytes, fileOffsetBytes: 0 }] : this.#rest()
-    for await (const ranges of batchesOf(rest, PIPED_BYTES)) yield* this.#send(ranges)
+    if (target !== undefined) yield* this.#compare(target, 'file', this.#uncompared())
+    const remaining = target === undefined ? [{ offsetBytes: 0, lengthBytes: this.#wholeBytes, fileOffsetBytes: 0 }] : this.#uncompared()
+    for await (const ranges of batchesOf(remaining, PIPED_BYTES)) yield* this.#send(ranges)
     yield* this.#sendRead([{ offsetBytes: this.#wholeBytes, lengthBytes: lengthBytes - this.#wholeBytes }])
   }
 
@@ -85,9 +85,9 @@ export class FileExport implements AsyncDisposable {
     let asked: readonly PlacedRange[] | undefined
     for await (const ranges of batchesOf(all, FILL_BYTES)) {
       yield encodeMessage({ type: 'copy', ranges })
-      const former = asked
+      const previous = asked
       asked = ranges
-      if (former !== undefined && !(yield* this.#sendLacking(target, former))) break
+      if (previous !== undefined && !(yield* this.#sendLacking(target, previous))) break
     }
     if (asked !== undefined) yield* this.#sendLacking(target, asked)
   }
@@ -106,10 +106,10 @@ export class FileExport implements AsyncDisposable {
       for (const page of pageRange(fileOffsetBytes / PAGE_BYTES, lengthBytes / PAGE_BYTES))
         this.#compared[page >>> 3] = (this.#compared[page >>> 3] ?? 0) | (1 << (page & 7))
     yield* this.#send(placesOf(lacking).sort((one, other) => one.offsetBytes - other.offsetBytes))
-    return this.#comparedBytes < TELLING_BYTES || (1000 * this.#comparedBytes) / this.#comparingMs > (target.bytesPerSecond ?? 0)
+    return this.#comparedBytes < SAMPLE_BYTES || (1000 * this.#comparedBytes) / this.#comparingMs > (target.bytesPerSecond ?? 0)
   }
 
-  /** The parts of the disk that are whole pages of its file. Any other travels with the rest of the file. */
+  /** The parts of the disk that are whole pages of its file. Any other part travels with the remainder of the file. */
   async *#wholePagesOf(all: AsyncIterable<MappedRange>): AsyncGenerator<PlacedRange> {
     for await (const { fileOffsetBytes, offsetBytes, ...range } of all) {
       if (fileOffsetBytes === undefined || fileOffsetBytes % PAGE_BYTES !== 0 || offsetBytes % PAGE_BYTES !== 0) continue
@@ -119,7 +119,7 @@ export class FileExport implements AsyncDisposable {
   }
 
   /** The whole pages of the file that have data, and have not been compared. */
-  async *#rest(): AsyncGenerator<PlacedRange> {
+  async *#uncompared(): AsyncGenerator<PlacedRange> {
     const isCompared = (page: number): boolean => ((this.#compared[page >>> 3] ?? 0) & (1 << (page & 7))) !== 0
     let page = 0
     for await (const { lengthBytes, offsetBytes } of mapImage(this.#carried.path, 'raw')) {

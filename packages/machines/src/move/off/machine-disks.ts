@@ -11,7 +11,7 @@ import { MachineFiles } from '../../qemu/machine-files.js'
 import type { MachineSite } from '../../qemu/machine-site.js'
 import { wasCutOff } from '../../qemu/running/end-causes.js'
 import { readCopyRecord } from '../../replication/primary/copy-record.js'
-import { contentOf, readChecksums, verifyAtRest } from './checksums.js'
+import { contentOf, readChecksums, verifyWhileOff } from './checksums.js'
 import { OffMachine } from './off-machine.js'
 
 const STANDING = { copy: 'copy', leaving: 'unsettled', arrived: 'unsettled' } as const
@@ -28,7 +28,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
     const all: WorkloadDisks[] = []
     for (const entry of await readdir(this.#site.directory)) {
       const files = new MachineFiles(join(this.#site.directory, entry))
-      // A start asks by name, and is told then why a directory cannot be read.
+      // A directory that cannot be read is left out here. A start finds it by name, and reports the reason.
       const lineage = await readLineage(files).catch(() => undefined)
       if (lineage !== undefined && this.#site.filesOf(lineage.id).directory === files.directory) all.push(await describe(files, lineage))
     }
@@ -62,7 +62,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   async markAsCopy(id: WorkloadId): Promise<void> {
     using _claim = this.#site.claim(id)
     const files = this.#site.filesOf(id)
-    // Disks with a record still belong to the keepers, who settle them.
+    // Disks with a copy record still belong to a replica set, whose follower decides what becomes of them.
     if ((await files.readMark()) !== undefined || (await readCopyRecord(files)) !== undefined) return
     const { damage, disks = [] } = (await readChecksums(files)) ?? {}
     // What was written to them while they were off may be an operator's work. With the stamps from before that, nothing overwrites it.
@@ -71,13 +71,13 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 
   verify(id: WorkloadId, check: CopyCheck): Promise<CopyVerdict> {
-    return verifyAtRest(this.#site, id, check)
+    return verifyWhileOff(this.#site, id, check)
   }
 
   async delete(id: WorkloadId): Promise<void> {
     using _claim = await this.#site.claimSoon(id)
     const files = this.#site.filesOf(id)
-    // What a crash leaves of them must not boot.
+    // The marker file keeps what a crash leaves of the disks from booting.
     await files.writeMark({ disks: 'copy', isArriving: true })
     for (const path of files.presentDisks()) await rm(path)
     await files.remove()
@@ -106,7 +106,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
 
 async function describe(files: MachineFiles, { failure, fault, machine, next: _next, ...lineage }: Lineage): Promise<WorkloadDisks> {
   const mark = await files.readMark()
-  const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
+  const sizes = await Promise.all(files.presentDisks().map((path) => spaceOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
   const settings = (await files.readRecord().catch(() => undefined))?.definition.durable
   const sums = await readChecksums(files)
@@ -127,8 +127,8 @@ async function describe(files: MachineFiles, { failure, fault, machine, next: _n
   }
 }
 
-/** A file that exists counts, also if its file system has not given it room yet. */
-function roomOf(path: string): Promise<number> {
+/** Returns the space that a file takes. One that exists counts, also if its file system has not allocated any yet. */
+function spaceOf(path: string): Promise<number> {
   return stat(path).then(
     ({ blocks }) => Math.max(1, blocks) * 512,
     () => 0,

@@ -50,7 +50,7 @@ export class OffMachine implements HostedWorkload {
   readonly id: WorkloadId
   readonly isOff = true
   readonly condition: HostedWorkload['condition'] = { name: 'off' }
-  /** No guest waits, so any pause will do. */
+  /** No guest is waiting, so a pause of any length will do. */
   readonly timing: WorkloadTiming = { fixedPauseMs: 0, downtimeMs: 60_000, patience: 6 }
   readonly finished: Promise<HostedEnd>
   pendingBytes: number | undefined
@@ -151,7 +151,7 @@ export class OffMachine implements HostedWorkload {
     })
   }
 
-  /** A mark stays, since nothing says that the guest has not run on these disks. */
+  /** The marker file stays, since nothing says that the guest has not run on these disks. */
   close(): Promise<void> {
     return this.#leave({ kind: 'closed' }, async () => undefined)
   }

@@ -34,10 +34,10 @@ const Files = v.pipe(v.string(), v.parseJson(), v.array(v.tuple([v.string(), v.p
 export class OffTarget implements HostingTarget {
   readonly #site: MachineSite
   readonly #lineage: Lineage
-  readonly #formerRun: string | undefined
+  readonly #previousRun: string | undefined
   readonly #files: MachineFiles
   readonly #staging: string
-  readonly #room: DiskRoom
+  readonly #space: DiskRoom
   readonly #staged = new StagedFiles()
   readonly replies: AsyncIterable<Uint8Array> = this.#staged.replies
   #definition: MachineDefinition | undefined
@@ -46,14 +46,14 @@ export class OffTarget implements HostingTarget {
   /** Whether the machine's directory holds nothing but what has arrived. */
   #isInPlace = false
 
-  /** @param formerRun - The run whose unsettled disks may be replaced. */
-  constructor(site: MachineSite, lineage: Lineage, formerRun: string | undefined) {
+  /** @param previousRun - The run whose unsettled disks may be replaced. */
+  constructor(site: MachineSite, lineage: Lineage, previousRun: string | undefined) {
     this.#site = site
     this.#lineage = lineage
-    this.#formerRun = formerRun
+    this.#previousRun = previousRun
     this.#files = site.filesOf(lineage.id)
     this.#staging = `${this.#files.directory}.arriving`
-    this.#room = new DiskRoom(lineage.id, this.#staging)
+    this.#space = new DiskRoom(lineage.id, this.#staging)
   }
 
   async prepare(manifest: WorkloadManifest): Promise<void> {
@@ -89,7 +89,7 @@ export class OffTarget implements HostingTarget {
 
   async discard(): Promise<void> {
     using claim = this.#claim
-    using _room = this.#room
+    using _space = this.#space
     this.#claim = undefined
     if (claim === undefined) return
     this.#staged.abort()
@@ -113,7 +113,7 @@ export class OffTarget implements HostingTarget {
     const listed = v.safeParse(Files, requires['files'])
     if (!listed.success) throw invalid('its list of files is malformed')
     this.#claim = await this.#site.claimSoon(id)
-    await inspectOldCopy(this.#files, id, this.#formerRun)
+    await inspectOldCopy(this.#files, id, this.#previousRun)
     const { carried, media } = await findDrives(this.#files, id, launch)
     await requireSameMedia(async () => media, requires, definition.file)
     const names = listed.output.map(([name]) => name)
@@ -124,7 +124,7 @@ export class OffTarget implements HostingTarget {
     this.#definition = definition
     await rm(this.#staging, { recursive: true, force: true })
     const advice = this.#files.hasDisks ? 'Its old copy there is kept until it has arrived, unless you delete that first' : undefined
-    await this.#room.reserve(Number(requires['room whole']), advice)
+    await this.#space.reserve(Number(requires['room whole']), advice)
     await mkdir(this.#staging, { mode: 0o700 })
     const copies: string[] = []
     // A replica that is behind is newer than an old copy.
@@ -178,14 +178,14 @@ export class OffTarget implements HostingTarget {
     }
     await this.sync()
     // The transfer may have taken hours.
-    await inspectOldCopy(files, id, this.#formerRun)
+    await inspectOldCopy(files, id, this.#previousRun)
     await files.remove()
     this.#isInPlace = true
     await files.create()
     const run = randomUUID()
     const paths = this.#staged.all.map(({ path }) => path)
     const record = { id, run, definition: withDisksAmong(paths, files, definition) }
-    // The mark comes first, since a record without one says that its disks were lost.
+    // The marker file comes first, since a record without one says that its disks were lost.
     await files.writeMark({ disks: 'copy', isArriving: true, isCarried: true })
     await files.writeRecord(record)
     await writeLineage(files, this.#lineage)

@@ -36,7 +36,7 @@ export class StagedFiles {
   readonly replies: AsyncQueue<Uint8Array> = new AsyncQueue({ max: 1 << 20, sizeOf: (reply) => reply.length })
   readonly #parts: Part[] = []
   readonly #ended = new AbortController()
-  /** The file that the last note has named. A source without notes sends each page, in their order. */
+  /** The file that the last `file` message has named. A source that sends none sends all pages in their order. */
   #named: Part | undefined
   #seedImage: OpenSeedImage | undefined
   #nextPage = 0

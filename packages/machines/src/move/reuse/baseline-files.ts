@@ -21,7 +21,7 @@ const ENDING = '.memory'
 export class BaselineFiles {
   readonly #directory: string
   readonly #budgetBytes: number
-  readonly #turns = new SerialQueue()
+  readonly #queue = new SerialQueue()
   /** The baselines that are planned, and have not begun. */
   readonly #planned = new Map<WorkloadId, object>()
 
@@ -39,17 +39,17 @@ export class BaselineFiles {
     return existsSync(path) ? { path, hints: hintsFor(path) } : undefined
   }
 
-  /** Returns a function that copies as much of a memory as there is room for, unless the machine has been forgotten since. */
+  /** Returns a function that copies as much of a memory as there is space for, unless the machine has been forgotten since. */
   plan(id: WorkloadId): (memory: Pick<LeftMemory, 'pages' | 'source'>, signal: AbortSignal) => Promise<void> {
     const plan = {}
     this.#planned.set(id, plan)
-    return (memory, signal) => this.#turns.run(async () => (this.#planned.get(id) === plan ? this.#keep(id, memory, signal) : undefined))
+    return (memory, signal) => this.#queue.run(async () => (this.#planned.get(id) === plan ? this.#keep(id, memory, signal) : undefined))
   }
 
   /** @param wantedPages - How many pages may come. */
   async begin(id: WorkloadId, wantedPages: number): Promise<GrowingBaseline> {
-    const { file, hints, roomPages } = await this.#turns.run(() => this.#create(id, wantedPages))
-    let leftPages = roomPages
+    const { file, hints, freePages } = await this.#queue.run(() => this.#create(id, wantedPages))
+    let leftPages = freePages
     return {
       async write(chunk) {
         const { bytes, pages } = chunk
@@ -60,7 +60,7 @@ export class BaselineFiles {
           while (pages[end] === page + end - first) end++
           await file.write(bytes, first * PAGE_BYTES, (end - first) * PAGE_BYTES, page * PAGE_BYTES)
         }
-        await hints.notePages(chunk)
+        await hints.recordPages(chunk)
       },
       [Symbol.asyncDispose]: () => file.close(),
     }
@@ -75,17 +75,17 @@ export class BaselineFiles {
   }
 
   async #keep(id: WorkloadId, { pages, source }: Pick<LeftMemory, 'pages' | 'source'>, signal: AbortSignal): Promise<void> {
-    const { file, hints, roomPages } = await this.#create(id, pages.length)
+    const { file, hints, freePages } = await this.#create(id, pages.length)
     await using _file = file
     const sink = fileSink(file.fd, { offsetBytes: 0, lengthBytes: ((pages.at(-1) ?? 0) + 1) * PAGE_BYTES, isBlank: true })
     // The other cores stay with the workloads that run here.
-    for await (const run of copyRuns(source, sink, { pages: pages.subarray(0, roomPages), threads: 1, signal }))
-      await hints.notePages({ pages: run.pages, placed: run.hashes })
+    for await (const run of copyRuns(source, sink, { pages: pages.subarray(0, freePages), threads: 1, signal }))
+      await hints.recordPages({ pages: run.pages, placed: run.hashes })
     await writeHints()
   }
 
-  /** Makes an empty baseline. The oldest others make room for it, and half of the disk's free space always stays. */
-  async #create(id: WorkloadId, wantedPages: number): Promise<{ file: FileHandle; hints: Hints; roomPages: number }> {
+  /** Makes an empty baseline. The oldest others are deleted to free space for it, and half of the disk's free space always stays. */
+  async #create(id: WorkloadId, wantedPages: number): Promise<{ file: FileHandle; hints: Hints; freePages: number }> {
     const folder = cacheOf(this.#directory)
     await this.forget([id])
     await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -100,7 +100,7 @@ export class BaselineFiles {
       usedBytes -= file.blocks * 512
     }
     const path = this.#pathOf(id)
-    return { file: await open(path, 'wx', 0o600), hints: hintsFor(path), roomPages: Math.floor((limitBytes - usedBytes) / PAGE_BYTES) }
+    return { file: await open(path, 'wx', 0o600), hints: hintsFor(path), freePages: Math.floor((limitBytes - usedBytes) / PAGE_BYTES) }
   }
 
   #pathOf(id: WorkloadId): string {

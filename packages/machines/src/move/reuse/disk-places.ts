@@ -12,7 +12,7 @@ export interface DiskPlaces {
   readonly hints: Uint8Array
 }
 
-/** These are 128 MiB, which must be read. */
+/** The most clusters without hints, which are 128 MiB that must be read. */
 const MAX_UNHINTED_CLUSTERS = 2048
 const ROW_BYTES = ROW_PAGES * HINT_BYTES
 const CLUSTER_BYTES = CLUSTER_PAGES * HINT_BYTES

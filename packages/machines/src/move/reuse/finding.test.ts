@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { BoundedImage } from '../source/bounded-image.ts'
-import { LookingBudget } from './looking-budget.ts'
+import { BoundedShadow } from '../source/bounded-image.ts'
+import { SearchBudget } from './looking-budget.ts'
 import { presentPages } from './present-pages.ts'
 import { hintsMessage, WantedPages } from './wanted-pages.ts'
 
@@ -37,8 +37,8 @@ test('pages that were only read are not looked at, and shared ones only where th
 })
 
 test('looking ends when the link would have been quicker, but not before it has seen enough to know', () => {
-  const lookAt = (linkMibPerSecond: number, diskMibPerSecond: number): number => {
-    const budget = new LookingBudget(linkMibPerSecond * 2 ** 20)
+  const searchAt = (linkMibPerSecond: number, diskMibPerSecond: number): number => {
+    const budget = new SearchBudget(linkMibPerSecond * 2 ** 20)
     let mib = 0
     for (; mib < 4096 && budget.isLeft; mib++) {
       budget.spend(MIB_PAGES, 1000 / diskMibPerSecond)
@@ -46,19 +46,19 @@ test('looking ends when the link would have been quicker, but not before it has 
     }
     return mib
   }
-  expect([lookAt(100, 200), lookAt(1000, 200)]).toEqual([4096, 128])
+  expect([searchAt(100, 200), searchAt(1000, 200)]).toEqual([4096, 128])
 })
 
 test("the encoder's image takes a small guest whole, of a large one only small rounds, and never more than 384 MiB", () => {
-  const keptMib = (image: BoundedImage, firstMib: number, roundMib: number): number => {
-    if (firstMib > 0) image.expect(roundMib * 2 ** 20)
+  const keptMib = (shadow: BoundedShadow, firstMib: number, roundMib: number): number => {
+    if (firstMib > 0) shadow.expect(roundMib * 2 ** 20)
     const chunks = Array.from({ length: roundMib }, (_, mib) =>
       new Uint32Array(MIB_PAGES).map((__, page) => (firstMib + mib) * MIB_PAGES + page),
     )
-    return chunks.filter((pages) => image.admit(pages) === 'kept').length
+    return chunks.filter((pages) => shadow.admit(pages) === 'kept').length
   }
-  const small = new BoundedImage(1 << 20, 600 * 2 ** 20)
-  const large = new BoundedImage(1 << 20, 2 ** 31)
+  const small = new BoundedShadow(1 << 20, 600 * 2 ** 20)
+  const large = new BoundedShadow(1 << 20, 2 ** 31)
   expect([keptMib(small, 0, 300), keptMib(small, 1, 200), small.isWhole]).toEqual([300, 200, true])
   expect([keptMib(small, 300, 100), keptMib(small, 400, 60), keptMib(small, 500, 60), small.isWhole]).toEqual([20, 60, 4, false])
   expect([keptMib(large, 0, 2000), keptMib(large, 1, 500), keptMib(large, 600, 60), large.isWhole]).toEqual([0, 0, 60, false])

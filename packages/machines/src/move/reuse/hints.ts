@@ -7,7 +7,7 @@ import { loadHash } from '@dwcp/native-rdma/hash'
 import type { MachineFiles } from '../../qemu/machine-files.js'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 
-/** A hint is the beginning of a page's XXH3-128. */
+/** The length of a hint, which is the beginning of a page's XXH3-128. */
 export const HINT_BYTES = 6
 const HASH_BYTES = 16
 /** The hints for a guest's writes are gathered for this long. */
@@ -17,7 +17,7 @@ const MAX_WAITING_BYTES = 16 << 20
 /** What each waiting run of hints costs beside its bytes. */
 const RUN_BYTES = 200
 
-/** The folder, among the machines' directories, of all that only saves bytes. */
+/** Returns the folder of the hints and the baselines, which lies among the machines' directories. */
 export const cacheOf = (directory: string): string => join(directory, '.stock')
 
 const waiting = new Map<string, { readonly firstPage: number; readonly hints: Uint8Array }[]>()
@@ -44,16 +44,16 @@ export class Hints {
     return new Hints(join(cacheOf(dirname(directory)), `${basename(directory).split('.')[0]}.disk-${disk}.hints`))
   }
 
-  /** Notes the whole pages among some bytes. It reads them before it resolves. */
-  async noteBytes(offsetBytes: number, bytes: Uint8Array): Promise<void> {
+  /** Records the hints of the whole pages among some bytes. It reads them before it resolves. */
+  async recordBytes(offsetBytes: number, bytes: Uint8Array): Promise<void> {
     const firstPage = Math.ceil(offsetBytes / PAGE_BYTES)
-    const rest = bytes.subarray(firstPage * PAGE_BYTES - offsetBytes)
-    const whole = rest.subarray(0, rest.length - (rest.length % PAGE_BYTES))
+    const aligned = bytes.subarray(firstPage * PAGE_BYTES - offsetBytes)
+    const whole = aligned.subarray(0, aligned.length - (aligned.length % PAGE_BYTES))
     if (whole.length > 0) this.#add(firstPage, hintsOf((await loadHash()).hashPages(whole, PAGE_BYTES)))
   }
 
-  /** Notes the pages of a chunk, which has either their bytes or their hashes. */
-  async notePages(chunk: { readonly pages: Uint32Array; readonly bytes?: Uint8Array; readonly placed?: Uint8Array }): Promise<void> {
+  /** Records the hints of a chunk's pages. The chunk has either their bytes or their hashes. */
+  async recordPages(chunk: { readonly pages: Uint32Array; readonly bytes?: Uint8Array; readonly placed?: Uint8Array }): Promise<void> {
     const { bytes = new Uint8Array(0), pages, placed } = chunk
     const hints = hintsOf(placed ?? (await loadHash()).hashPages(bytes, PAGE_BYTES))
     for (let first = 0, end = 1; first < pages.length; first = end++) {
@@ -73,7 +73,7 @@ export class Hints {
   }
 }
 
-/** Resolves when the files have all that has been noted. A failure only loses hints. */
+/** Resolves when the files have all hints that have been recorded. A failure only loses hints. */
 export async function writeHints(): Promise<void> {
   for (const [path, runs] of waiting) {
     const write = async (): Promise<void> => {

@@ -1,15 +1,16 @@
-// The source's side of naming memory. It gives the target a hint for each page, and learns which pages the target has put in place.
+// The source's side of finding memory in the target's files. It gives the target a hint for each page. The target writes the pages that it
+// finds to its QEMU, and replies with a keyed hash of each, its *name*. The source sends each page that is lacking or has another name.
 
 import { randomBytes } from 'node:crypto'
 import { open } from 'node:fs/promises'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { pageRange, protocolError } from '@dwcp/base/moves'
 import type { ExportTarget, PageSource, StateChunk } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages } from '@dwcp/native-rdma/pipe'
 import { MAIN_BLOCK, PAGE_BYTES, type PagesChunk, type RamBlock } from '../../qemu/stream/stream-format.js'
 import { hintsOf } from './hints.js'
-import { LOOKING_THREADS, LookingBudget, pageRateOf } from './looking-budget.js'
+import { pageRateOf, SEARCH_THREADS, SearchBudget } from './looking-budget.js'
 import { encodeMessage, PLACE_KEY_BYTES } from './messages.js'
 import { bytesOf, numbersOf, type Reused, releaseRun } from './notes.js'
 import { anonymousSharing, presentPages } from './present-pages.js'
@@ -30,11 +31,11 @@ interface HashedPages {
 
 const STEP_PAGES = 1 << 15
 /**
- * So many of the last pages with content wait until the target has placed all. They are more than QEMU's socket holds, so its first pass does not
- * end before that: it would count what is left too early, and one that cannot be held would stop its guest.
+ * How many of the last pages with content are held back until the target has placed all. They are more than QEMU's socket holds, so its
+ * first pass does not end earlier. Otherwise QEMU would count what is left too early, and one that cannot be held would stop its guest.
  */
 const HELD_PAGES = 256
-/** One chunk is asked for at most so many of the owed pages, since the list is copied for it. */
+/** The most owed pages that are offered for one chunk, since the list is copied for it. */
 const OWED_PAGES = 1 << 14
 
 /** The pages of a guest's main memory that its target has found by itself. */
@@ -66,7 +67,7 @@ export class NamedMemory implements Disposable {
     this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
   }
 
-  /** Yields the hints, and has the target begin. */
+  /** Yields the hints, and then the message that starts the target's search. */
   async *begin(signal: AbortSignal): AsyncGenerator<StateChunk> {
     const bytesPerSecond = pageRateOf(this.#target)
     let last: readonly number[] = []
@@ -90,9 +91,9 @@ export class NamedMemory implements Disposable {
   }
 
   /**
-   * Takes the replies that have come, waits for more while the reader does, and yields the pages that are owed. After the last it yields the
-   * note that confirms the replies, since a page that was placed without this side knowing would stay. Nothing may read with `placed`
-   * meanwhile.
+   * Takes the replies that have come, waits for more while the reader does, and yields the pages that are owed. After the last reply it
+   * yields the message that confirms them all, since a page that was placed without this side knowing would stay. Nothing may read with
+   * `placed` meanwhile.
    *
    * @param send - Makes a chunk of the first of these pages. QEMU has given them, so it gives each again that has changed since. They can
    * therefore be read while the guest runs.
@@ -102,7 +103,7 @@ export class NamedMemory implements Disposable {
     while (!this.#isConfirmed) {
       const waits = this.#owed.length === 0 && (isDue || this.placed.isAwaited())
       const next = this.#hasEnded ? undefined : (this.#next ??= this.#target.reply())
-      const reply = next && (await (waits ? next : Promise.race([next, nextTurn()])))
+      const reply = next && (await (waits ? next : Promise.race([next, nextTick()])))
       if (reply !== undefined) this.#take(reply)
       else if (this.#owed.length > 0) {
         const chunk = await send(this.#memory, this.#owed.subarray(0, OWED_PAGES))
@@ -115,7 +116,7 @@ export class NamedMemory implements Disposable {
     }
   }
 
-  /** Adds the pages that have been left out. */
+  /** Adds the pages that have been left out to the counts of the report. */
   count(reused: Reused): void {
     const [fromDisks = 0, fromBaseline = 0] = this.placed.counts()
     reused.memoryFromDisks = fromDisks * PAGE_BYTES
@@ -160,7 +161,7 @@ export class NamedMemory implements Disposable {
     const { firstPage, pages: blockPages } = this.#block
     const [firstOfZeros, secondOfZeros] = numbersOf((await loadHash()).xxh3_128(new Uint8Array(PAGE_BYTES)))
     const sharing = name === MAIN_BLOCK ? anonymousSharing() : 'file'
-    const budget = new LookingBudget(bytesPerSecond)
+    const budget = new SearchBudget(bytesPerSecond)
     try {
       await using map = await open(`/proc/${pid}/pagemap`)
       const entries = Buffer.alloc(8 * STEP_PAGES)
@@ -168,7 +169,7 @@ export class NamedMemory implements Disposable {
         const { bytesRead } = await map.read(entries, 0, 8 * Math.min(STEP_PAGES, blockPages - first), 8 * (address / PAGE_BYTES + first))
         const pages = presentPages(entries.subarray(0, bytesRead), firstPage + first, sharing)
         for await (const run of copyRuns(this.#memory, undefined, { pages, runsBehind: true, signal })) {
-          budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / LOOKING_THREADS)
+          budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / SEARCH_THREADS)
           budget.risk(run.pages.length)
           yield filtered(run, (one, other) => one !== firstOfZeros || other !== secondOfZeros)
           releaseRun(run)

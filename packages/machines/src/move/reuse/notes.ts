@@ -5,19 +5,21 @@ import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes } fr
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import type { DiskRange } from '../../qemu/stream/nbd-client.js'
 
-/** The extensions of a target. */
+/** The extensions that a target can announce, with their words on the wire. */
 export const EXTENSION: Readonly<Record<'notes' | 'names' | 'replica' | 'lateMark' | 'disksOnly' | 'references', string>> = {
-  /** It takes notes. */
+  /** The target takes the messages that leave out what it has, such as `fill` and `zeros`. */
   notes: 'notes',
-  /** It has files in which pages of memory may lie. */
+  /** The target has files in which pages of memory may lie. */
   names: 'names',
-  /** Its replica's disks become the machine's. */
+  /** The disks of the target's replica become the machine's. */
   replica: REPLICA_EXTENSION,
-  /** It waits for the mark of the move to reach that replica, so the mark may travel beside the last chunk. */
+  /** The target waits for the move's mark to reach that replica, so the mark may travel beside the last chunk. */
   lateMark: 'latemark',
-  /** Those disks are the only such files, and it takes pages before it has said which it lacks. Only a source of 3.4.0 uses that. */
+  /**
+   * Those disks are the target's only such files, and it takes pages before it has said which it lacks. Only a source of 3.4.0 uses that.
+   */
   disksOnly: 'disksonly',
-  /** Those disks are the only such files, and a pipe may refer to their pages. */
+  /** Those disks are the target's only such files, and a pipe may refer to their pages. */
   references: 'references',
 }
 
@@ -59,5 +61,5 @@ export function inFile(all: readonly (DiskRange & { readonly fileOffsetBytes: nu
 export const bytesOf = (numbers: Uint32Array): Uint8Array => new Uint8Array(numbers.buffer, numbers.byteOffset, numbers.byteLength)
 export const numbersOf = (bytes: Uint8Array): Uint32Array => new Uint32Array(new Uint8Array(bytes).buffer)
 
-/** V8 would collect all garbage for about each 10 MB of results that it has to free itself. */
+/** Frees the result of a run, since V8 would run a full garbage collection for about each 10 MB of them. */
 export const releaseRun = ({ pages }: { readonly pages: Uint32Array }): void => releaseBody(new Uint8Array(pages.buffer))

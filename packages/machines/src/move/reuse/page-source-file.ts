@@ -10,7 +10,7 @@ export interface PageSourceFile {
   readonly path: string
   /** The hints of a baseline go by the pages of its file, and those of a disk by the pages that its guest sees. */
   readonly kind: 'baseline' | 'disk'
-  /** Without any, the file itself is read. */
+  /** Without hints, the file itself is read. */
   readonly hints?: Hints
 }
 
@@ -22,7 +22,7 @@ export interface Row {
 
 const CLUSTER_BITS = 16
 export const CLUSTER_PAGES: number = 2 ** CLUSTER_BITS / PAGE_BYTES
-/** One table of a qcow2 image describes so many pages. */
+/** How many pages one table of a qcow2 image describes. */
 export const ROW_PAGES: number = (2 ** CLUSTER_BITS / 8) * CLUSTER_PAGES
 const READ_PAGES = 1 << 14
 const QCOW2_VERSION_3 = 0x514649fb_00000003n

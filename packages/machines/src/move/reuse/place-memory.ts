@@ -1,12 +1,12 @@
-// The target's side of naming memory. It writes the pages that it seems to have into its QEMU, and tells the source what it has written.
-// So nothing that happens to its files afterwards matters.
+// The target's side of finding memory in its files. It writes the pages that it seems to have into its QEMU, and tells the source what it
+// has written. So nothing that happens to its files afterwards matters.
 
 import { type FileHandle, open } from 'node:fs/promises'
 import type { PageSink } from '@dwcp/interface'
 import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import { HINT_BYTES } from './hints.js'
-import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
+import { SEARCH_THREADS, SearchBudget } from './looking-budget.js'
 import { releaseRun } from './notes.js'
 import { type PageSourceFile, rowsOf } from './page-source-file.js'
 import type { PageRun, PlaceReply } from './replies.js'
@@ -30,11 +30,11 @@ interface Finds {
   readonly places: Uint32Array
 }
 
-/** So many of the wanted pages are placed at a time, each file's in the order of its file. */
+/** How many of the wanted pages are placed at a time. Those of each file are read in the order in which they lie there. */
 const WINDOW_PAGES = 1 << 13
 const MAX_SOURCE_FILES = 255
-/** One reply says of so many wanted pages whether they are lacking. */
-const TOLD_PAGES = 1 << 18
+/** How many wanted pages one `lacking` reply covers. */
+const LISTED_PAGES = 1 << 18
 
 /** Yields the replies with the pages that it lacks, and then those for the pages that it places, for as long as that is quicker than the link. */
 export async function* placeMemory(parts: PlacingParts): AsyncGenerator<PlaceReply> {
@@ -47,15 +47,15 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<PlaceRep
     if (file !== undefined) sourceFiles.push({ ...sourceFile, file })
   }
   const finds = await find(parts, sourceFiles)
-  for (let first = 0; first < pages.length; first += TOLD_PAGES) yield { type: 'lacking', runs: lackingRuns(pages, finds, first) }
+  for (let first = 0; first < pages.length; first += LISTED_PAGES) yield { type: 'lacking', runs: lackingRuns(pages, finds, first) }
   yield { type: 'begun' }
-  const budget = new LookingBudget(parts.bytesPerSecond)
+  const budget = new SearchBudget(parts.bytesPerSecond)
   for (let first = 0; first < pages.length && budget.isLeft; first += WINDOW_PAGES) {
     const end = Math.min(first + WINDOW_PAGES, pages.length)
     for (const [index, { file, kind }] of sourceFiles.entries()) {
       const found = foundOn(index + 1, finds, pages, { first, end })
       for await (const run of copyRuns(namingSource(file.fd, found.offsets, key), sink, { pages: found.pages, runsBehind: true, signal })) {
-        budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / LOOKING_THREADS)
+        budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / SEARCH_THREADS)
         budget.save(run.pages.length)
         yield { type: 'found', origin: kind, pages: run.pages, names: run.hashes }
         releaseRun(run)
@@ -65,7 +65,7 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<PlaceRep
 }
 
 function* lackingRuns(wanted: Uint32Array, { sourceFiles }: Finds, first: number): Generator<PageRun> {
-  const end = Math.min(first + TOLD_PAGES, wanted.length)
+  const end = Math.min(first + LISTED_PAGES, wanted.length)
   for (let index = first; index < end; index++) {
     if (sourceFiles[index] !== 0) continue
     const firstPage = wanted[index] ?? 0
@@ -77,7 +77,7 @@ function* lackingRuns(wanted: Uint32Array, { sourceFiles }: Finds, first: number
 async function find({ bytesPerSecond, signal, wanted }: PlacingParts, sourceFiles: readonly OpenSourceFile[]): Promise<Finds> {
   let leftPages = wanted.pages.length
   const finds = { sourceFiles: new Uint8Array(leftPages), places: new Uint32Array(leftPages) }
-  const budget = new LookingBudget(bytesPerSecond)
+  const budget = new SearchBudget(bytesPerSecond)
   budget.risk(leftPages)
   for (const [index, sourceFile] of sourceFiles.entries()) {
     let beganMs = performance.now()

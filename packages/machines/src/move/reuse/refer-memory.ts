@@ -20,17 +20,17 @@ interface ReferringParts extends MainMemory {
 
 /** One reply lists at most so many missed pages. */
 const REPLIED_PAGES = 1 << 16
-/** A slower disk is given up on any link. The lanes hold many references, and working them off would look like a stall. */
+/** References to a slower disk are given up on any link. The lanes hold many references, and working them off would seem to be a stall. */
 const SLOWEST_DISK_BYTES_PER_SECOND = 40e6
-/** The disks may fall so far behind the link, so that one slow read does not end the references. */
+/** How far the disks may fall behind the link, so that one slow read does not end the references. */
 const LONGEST_WAIT_MS = 1_000
 
-/** The source's side. */
+/** The source's side of references: it makes the pipe send the place of each page that lies on the disks. */
 export class ReferringMemory implements Disposable {
   /** How many references the target has found. It is known after `settle`. */
   foundPages = 0
   readonly #parts: ReferringParts
-  /** Present while runs refer. */
+  /** The index of the disks' pages, which is present until the references end. */
   #index: DiskIndex | undefined
 
   private constructor(parts: ReferringParts) {
@@ -48,7 +48,7 @@ export class ReferringMemory implements Disposable {
     }
   }
 
-  /** What QEMU's stream is to be sent through. */
+  /** The pipe through which QEMU's stream is to be sent. */
   get pipe(): PagePipe {
     const { pipe } = this.#parts
     return {
@@ -57,7 +57,7 @@ export class ReferringMemory implements Disposable {
     }
   }
 
-  /** Yields the note that makes the target take references. */
+  /** Yields the message that makes the target take references. */
   async *begin({ hints, rows }: DiskPlaces): AsyncGenerator<StateChunk> {
     const { block, pipe, target } = this.#parts
     const key = randomBytes(REFER_KEY_BYTES)
@@ -97,7 +97,7 @@ export class ReferringMemory implements Disposable {
   }
 }
 
-/** The target's side: acts on the note `refer`. @param disks - The files of the machine's disks. */
+/** The target's side of references: it acts on the message `refer`. @param disks - The files of the machine's disks. */
 export async function takeReferences(message: MessageOf<'refer'>, disks: readonly string[], memoryBytes: number): Promise<ReferredPages> {
   const { bytesPerSecond, key, rows, threads } = message
   if (!(bytesPerSecond > 0) || rows.some(({ disk }) => disk >= disks.length)) throw invalid('its references do not fit its disks')
@@ -112,7 +112,7 @@ export async function takeReferences(message: MessageOf<'refer'>, disks: readonl
   }
 }
 
-/** Acts on the note `missed`, and yields its replies. */
+/** Acts on the message `missed`, and yields its replies. */
 export function* tellMissed(referred: ReferredPages): Generator<Uint8Array> {
   const pages = referred.end()
   yield encodeMissedCounts({ foundPages: referred.foundPages, missedPages: pages.length })

@@ -1,5 +1,5 @@
-// A disk that arrives begins from the best that its target has. The target copies blocks from there, and says what it has written. The
-// source sends each block that it has otherwise, so the seed image may be old, damaged or changing.
+// A disk that arrives begins from a seed image, which is the closest disk image that its target has. The target copies blocks from there,
+// and says what it has written. The source sends each block that differs, so the seed image may be old, damaged or changing.
 import { existsSync } from 'node:fs'
 import { open as openFile } from 'node:fs/promises'
 import { readInto } from '@dwcp/base'
@@ -15,7 +15,7 @@ import { isImageName } from '../../qemu/image-definition.js'
 import type { DiskRange } from '../../qemu/stream/nbd-client.js'
 import { type FillReply, parseFillReply, type SeedOrigin } from './replies.js'
 
-/** An image with which a disk may have much in common at equal offsets. */
+/** A disk image with which a disk may have much in common at equal offsets. */
 export interface SeedImage {
   readonly path: string
   readonly origin: SeedOrigin
@@ -36,7 +36,7 @@ interface Content extends AsyncDisposable {
   read(ranges: readonly DiskRange[], target: Buffer): Promise<void>
 }
 
-/** A cluster of qcow2. */
+/** The length of the blocks that are compared, which is that of a qcow2 cluster. */
 export const BLOCK_BYTES: number = 64 << 10
 /** The reply of a target that has nothing for these ranges, nor for later ones of the disk. */
 export const NO_SEED_IMAGE: FillReply = { origin: undefined, digests: [] }
@@ -45,7 +45,7 @@ export const FILL_BYTES: number = 32 << 20
 const BLOCKS_AT_ONCE = 16
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
 
-/** What a disk may begin from, the best first. @param oldCopies - Files of this very disk that the node has. */
+/** Lists the seed images of a disk, the best first. @param oldCopies - Files of this very disk that the node has. */
 export function seedImagesOf({ disks, name }: MachineDefinition, index: number, oldCopies: readonly string[]): readonly SeedImage[] {
   const { base, from } = disks[index] ?? {}
   const all: SeedImage[] = oldCopies.map((path) => ({ path, origin: 'disksFromOldCopy', format: 'qcow2' }))
@@ -55,7 +55,7 @@ export function seedImagesOf({ disks, name }: MachineDefinition, index: number, 
   return all.filter(({ path }) => existsSync(path))
 }
 
-/** Opens the first one that can be read. */
+/** Opens the first seed image that can be read. */
 export async function openSeedImage(all: readonly SeedImage[], signal: AbortSignal): Promise<OpenSeedImage | undefined> {
   for (const seedImage of all) {
     const opened = await open(seedImage, signal).catch(() => signal.throwIfAborted())
@@ -149,7 +149,7 @@ async function openImage({ format, path }: SeedImage, signal: AbortSignal): Prom
   return { ...served, sizeBytes: image['virtual-size'], read: (ranges, target) => served.client.read(ranges, target) }
 }
 
-/** A server in between would copy each byte three more times. */
+/** Reads a raw image directly, since an NBD server would copy each byte three more times. */
 async function openRaw(path: string, sizeBytes: number): Promise<Content> {
   const file = await openFile(path)
   return {
@@ -183,7 +183,7 @@ async function* readBatches<Result>(
   let ready: readonly [readonly DiskRange[], Result] | undefined
   for (const [index, blocks] of [...blocksOf(ranges)].entries()) {
     const reading = read(blocks, (buffers[index % 2] ??= Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)))
-    // It is awaited in its turn. If the caller leaves earlier, nobody needs to know of a failure.
+    // The read is awaited below. If the caller leaves earlier, nobody needs to know of a failure.
     reading.catch(() => undefined)
     if (ready) yield ready
     ready = [blocks, await reading]
@@ -214,7 +214,7 @@ export function piecesOf(ranges: readonly DiskRange[], buffer: Uint8Array): Piec
   return ranges.map((range) => ({ ...range, bytes: buffer.subarray(endBytes, (endBytes += range.lengthBytes)) }))
 }
 
-/** Pieces that touch on the disk also touch in their buffer. */
+/** Joins the pieces that touch on the disk, which also touch in their buffer. */
 function adjoined(pieces: readonly Piece[]): readonly Piece[] {
   return joined(pieces).flatMap((range) => {
     const first = pieces.find(({ offsetBytes }) => offsetBytes === range.offsetBytes)?.bytes

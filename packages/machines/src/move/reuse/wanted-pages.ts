@@ -35,7 +35,7 @@ export class WantedPages {
   }
 
   /**
-   * Looks for the wanted pages among these hints. Each is found only once.
+   * Searches for the wanted pages among these hints. Each is found only once.
    *
    * @param offsetOf - Where the page with the hint of this index lies in its file, if it lies anywhere.
    * @param onFound - Gets an index of `pages`.

@@ -7,7 +7,7 @@ export interface PageFacts {
   readonly hasPipe: boolean
   readonly hasAddon: boolean
   readonly isPrefetch: boolean
-  /** Whether this node has room for baselines that are files. */
+  /** Whether this node has space for baseline files. */
   readonly keepsBaselineFiles: boolean
 }
 
@@ -18,21 +18,21 @@ export interface PagePath {
    */
   readonly reuse: 'none' | 'names' | 'references'
   /**
-   * What carries the pages that the target lacks. An encoder keeps an image of what it has sent, to send changed pages as differences.
-   * Only a target that takes notes can decode pages that pass a `bounded image`.
+   * What carries the pages that the target lacks. An encoder keeps a shadow copy of what it has sent, to send changed pages as differences.
+   * Only a target with the extension `notes` can decode pages that bypass a `bounded shadow`.
    */
-  readonly carrier: 'pipe' | 'bounded image' | 'whole image'
-  /** What this node copies the memory into after the move, for the way back. An image that has all pages makes that needless. */
+  readonly carrier: 'pipe' | 'bounded shadow' | 'whole shadow'
+  /** What this node copies the memory into after the move, for the way back. A shadow copy that has all pages makes that needless. */
   readonly baseline: 'file' | 'codec' | 'none'
 }
 
 /** Decides how the memory of a machine gets to its target, and what stays for the way back. */
 export function choosePagePath({ extensions, hasAddon, hasPipe, isPrefetch, keepsBaselineFiles }: PageFacts): PagePath {
-  const takesNotes = extensions.includes(EXTENSION.notes)
+  const takesMessages = extensions.includes(EXTENSION.notes)
   const reuse = hasPipe && extensions.includes(EXTENSION.references) ? 'references' : 'names'
-  const carrier = takesNotes ? 'bounded image' : 'whole image'
-  // A target that takes no notes could not use a file on the way back.
-  const baseline = takesNotes && keepsBaselineFiles ? 'file' : hasPipe ? 'codec' : 'none'
+  const carrier = takesMessages ? 'bounded shadow' : 'whole shadow'
+  // A target without the extension `notes` could not use a file on the way back.
+  const baseline = takesMessages && keepsBaselineFiles ? 'file' : hasPipe ? 'codec' : 'none'
   return {
     reuse: hasAddon && !isPrefetch && extensions.includes(EXTENSION.names) ? reuse : 'none',
     carrier: hasPipe ? 'pipe' : carrier,

@@ -16,9 +16,9 @@ import { FILL_BYTES, lackingOf, piecesOf } from '../reuse/seed-image.js'
 interface DiskParts {
   readonly qemu: QemuProcess
   readonly files: MachineFiles
-  /** It lists the disks that are sent. */
+  /** The definition, with only the disks that are sent. */
   readonly definition: MachineDefinition
-  /** Gets what the target turns out to have. */
+  /** The counts of what the target turns out to have, which the export adds to. */
   readonly reused: Reused
   readonly signal: AbortSignal
 }
@@ -40,9 +40,9 @@ const PIPED_PAGES = 1 << 16
 export class DiskExport {
   readonly #parts: DiskParts
   readonly #pipe: PagePipe | undefined
-  /** Absent if the target takes no notes. */
+  /** The target's replies. It is undefined if the target lacks the extension `notes`. */
   readonly #target: ExportTarget | undefined
-  /** The engine encodes one while the other is read. */
+  /** The engine encodes one buffer while the other is filled. */
   #buffers: readonly [Buffer, Buffer] = [Buffer.allocUnsafeSlow(CHUNK_BYTES), Buffer.allocUnsafeSlow(CHUNK_BYTES)]
 
   constructor(parts: DiskParts, control: ExportControl) {
@@ -93,10 +93,10 @@ export class DiskExport {
     const pipe = part === 'small' ? undefined : this.#pipe
     const { client } = changed
     const zeros: DiskRange[] = []
-    const hasNotes = this.#target !== undefined
+    const takesZeros = this.#target !== undefined
     async function* chosen(): AsyncGenerator<DiskRange> {
       for await (const range of changed.ranges()) {
-        if (range.isZero && hasNotes) zeros.push(range)
+        if (range.isZero && takesZeros) zeros.push(range)
         else yield range
       }
     }
@@ -112,21 +112,24 @@ export class DiskExport {
       }
     }.bind(this)
     for await (const chunk of part === 'whole' ? this.#lacking(disk, client, chosen(), send) : send(chosen())) {
-      if (chunk.kind === 'pages') await Hints.of(this.#parts.files, disk).notePages(chunk)
+      if (chunk.kind === 'pages') await Hints.of(this.#parts.files, disk).recordPages(chunk)
       yield chunk
       if (zeros.length >= ZEROS_AT_ONCE) yield encodeMessage({ type: 'zeros', disk, ranges: zeros.splice(0) })
     }
     if (zeros.length > 0) yield encodeMessage({ type: 'zeros', disk, ranges: zeros })
   }
 
-  /** Has the target copy from the best that it has, and sends the rest. It copies each part while the one before is compared here. */
+  /**
+   * Has the target copy from its seed image, and sends the blocks that differ. The target copies each part while the one before is compared
+   * here.
+   */
   async *#lacking(disk: number, client: NbdClient, all: AsyncGenerator<DiskRange>, send: Send): Chunks {
     const { files, reused } = this.#parts
     const target = this.#target
     if (target === undefined) return yield* send(all)
     const read = async (ranges: readonly DiskRange[], buffer: Buffer): Promise<void> => {
       await client.read(ranges, buffer)
-      for (const { bytes, offsetBytes } of piecesOf(ranges, buffer)) await Hints.of(files, disk).noteBytes(offsetBytes, bytes)
+      for (const { bytes, offsetBytes } of piecesOf(ranges, buffer)) await Hints.of(files, disk).recordBytes(offsetBytes, bytes)
     }
     let hasMore = true
     const compared = async (ranges: readonly DiskRange[]): Promise<readonly DiskRange[]> => {
@@ -137,12 +140,12 @@ export class DiskExport {
     }
     let asked: readonly DiskRange[] | undefined
     for await (const pages of pagesOf(all, FILL_BYTES / PAGE_BYTES)) {
-      const former = asked
+      const previous = asked
       const ranges = rangesOf(pages)
       const asks = hasMore
       asked = asks ? ranges : undefined
       if (asks) yield encodeMessage({ type: 'fill', disk, ranges })
-      if (former) yield* send(await compared(former))
+      if (previous) yield* send(await compared(previous))
       if (!asks) yield* send(ranges)
     }
     if (asked) yield* send(await compared(asked))

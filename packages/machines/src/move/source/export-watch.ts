@@ -2,7 +2,7 @@ import { unlessAborted, untilAborted } from '@dwcp/base'
 import type { ExportControl, PagePipe, StateChunk } from '@dwcp/interface'
 import type { GuestCondition } from '../../qemu/guest/guest-condition.js'
 
-/** A run of a pipe ends sooner, with or without pages, unless the target takes nothing. */
+/** After this time, QEMU counts as waiting for the engine. A run of a pipe ends sooner, unless the target takes nothing. */
 const HELD_MS = 1_000
 
 /** Keeps the engine from waiting for the export of a QEMU that hangs, and tells such a QEMU from one that waits for a slow target. */
@@ -26,7 +26,7 @@ export class ExportWatch {
     return this.#undone
   }
 
-  /** Yields what `begin` does. It fails when QEMU hangs, whatever that export waits for. */
+  /** Yields the chunks of the export that `begin` starts. It fails when QEMU hangs, whatever that export waits for. */
   async *follow(
     control: ExportControl,
     begin: (control: ExportControl, hang: AbortSignal) => AsyncGenerator<StateChunk, void, undefined>,
@@ -60,7 +60,9 @@ export class ExportWatch {
     }
   }
 
-  /** Takes a step back, after the earlier ones. If QEMU hangs, it is taken when that answers again, and nobody waits for it. */
+  /**
+   * Runs a step that undoes an export, after the earlier ones. If QEMU hangs, the step runs when it answers again, and nobody waits for it.
+   */
   async undo(step: () => Promise<unknown>): Promise<void> {
     const undone = this.#undone.then(step)
     this.#undone = undone.catch(() => undefined)

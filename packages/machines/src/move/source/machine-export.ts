@@ -32,7 +32,8 @@ const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }),
 
 /**
  * Yields a running machine as docs/wire/machines.md describes it. QEMU makes pass after pass over the memory, as fast as this reads, and
- * each pass ends a round. It is held for as long as the guest runs. One that cannot be held stops an idle guest by itself.
+ * each pass ends a round. QEMU is kept from the switchover for as long as the guest runs. A QEMU that cannot be held so stops an idle guest
+ * by itself.
  */
 export async function* exportMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
   for await (const chunk of readMachine(parts, control)) yield* parts.pages.pass(chunk)

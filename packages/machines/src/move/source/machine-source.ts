@@ -55,16 +55,19 @@ interface SourceParts {
 
 /** Each known state costs a bitmap for each disk, which every write of the guest updates. */
 const MAX_KNOWN_STATES = 4
-/** The answers of a durable guest wait until this node is its keeper. Freeing the memory of its former QEMU would delay that. */
-const KEEPER_FIRST_MS = 500
+/**
+ * How long the end of a QEMU is put off after a durable guest has left. The guest's answers wait until this node is its replica, and
+ * freeing QEMU's memory would delay that.
+ */
+const REPLICA_FIRST_MS = 500
 
 /** The source's side of the moves of one running machine: it describes the machine, exports it, and undoes an export that has failed. */
 export class MachineSource {
   knownStates: readonly Digest[] = []
   reusedBytes: ReusedBytes | undefined
-  /** The digest of the export that the guest is paused after. */
+  /** The digest of the finished export, while the guest stays paused after it. */
   leftAs: Digest | undefined
-  /** Resolves when all keepers have the last writes of that guest. */
+  /** Resolves when all replicas have the last writes of that guest. */
   readyToLeave: Promise<void> | undefined
   readonly #parts: SourceParts
   readonly #exports: ExportWatch
@@ -132,7 +135,7 @@ export class MachineSource {
       reading.resolve()
       await this.#parts.qemu.lingering
     }
-    // A copy would list the pages, which takes too long for the pause.
+    // Spreading `memory` would run the getter that lists the pages, which takes too long for the pause.
     return Object.assign(memory, { [Symbol.asyncDispose]: dispose })
   }
 
@@ -146,7 +149,7 @@ export class MachineSource {
   /** A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again, so it may end later. */
   async endQemu(): Promise<void> {
     const { qemu, replica } = this.#parts
-    if (this.#reading !== undefined || (replica && this.leftAs !== undefined)) qemu.endAfter(this.#reading ?? sleep(KEEPER_FIRST_MS))
+    if (this.#reading !== undefined || (replica && this.leftAs !== undefined)) qemu.endAfter(this.#reading ?? sleep(REPLICA_FIRST_MS))
     else await qemu.end()
   }
 
@@ -258,7 +261,7 @@ export class MachineSource {
       await stopOwnServer(qemu)
       await removeExportBitmaps(qmp, definition, states)
     } catch (error) {
-      // `finished` reports a QEMU that has ended. One that was only detached keeps its mark for the next process.
+      // `finished` reports a QEMU that has ended. One that was only detached keeps its marker file for the next process.
       if (!qmp.closed.aborted) throw error
       if (qemu.isAlive) return
     }

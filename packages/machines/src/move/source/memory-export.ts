@@ -12,7 +12,7 @@ import { Hints } from '../reuse/hints.js'
 import { NamedMemory } from '../reuse/name-memory.js'
 import type { Reused } from '../reuse/notes.js'
 import { ReferringMemory } from '../reuse/refer-memory.js'
-import { BoundedImage } from './bounded-image.js'
+import { BoundedShadow } from './bounded-image.js'
 import { choosePagePath, type PagePath } from './choose-page-path.js'
 
 interface MemoryParts {
@@ -21,7 +21,7 @@ interface MemoryParts {
   readonly baselines: BaselineFiles
 }
 
-/** The zstd of one lane keeps up with this rate. */
+/** The rate up to which one lane can pack its pages with zstd. */
 const PACKED_BYTES_PER_SECOND = 200e6
 /** Below this rate even a short round is worth zstd, although it never fills the sockets of the lanes. */
 const SLOW_BYTES_PER_SECOND = 20e6
@@ -40,7 +40,7 @@ export class MemoryExport implements Disposable {
   #reader: StreamReader | undefined
   #named: NamedMemory | undefined
   #referring: ReferringMemory | undefined
-  #image: BoundedImage | undefined
+  #shadow: BoundedShadow | undefined
 
   constructor({ baselines, files, qemu }: MemoryParts, record: MachineRecord, control: ExportControl) {
     this.#qemu = qemu
@@ -74,25 +74,25 @@ export class MemoryExport implements Disposable {
       reader.placed = named.placed
       yield* named.begin(signal)
     }
-    if (this.#path.carrier !== 'bounded image') return
-    this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
+    if (this.#path.carrier !== 'bounded shadow') return
+    this.#shadow = new BoundedShadow(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
   }
 
   /** Takes each chunk of the export on its way to the engine. */
   async *pass(chunk: StateChunk): AsyncGenerator<StateChunk> {
     if (this.#reader && (chunk.kind === 'round' || chunk.kind === 'stopped'))
       for await (const owed of this.#follow(this.#reader, true)) yield* this.pass(owed)
-    if (chunk.kind === 'round') this.#image?.expect(chunk.remainingBytes)
+    if (chunk.kind === 'round') this.#shadow?.expect(chunk.remainingBytes)
     if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return yield chunk
-    if (this.#named?.hasFound) this.#image?.noteGap()
-    yield { ...chunk, isPassing: this.#image?.admit(chunk.pages) === 'bypassed' }
+    if (this.#named?.hasFound) this.#shadow?.recordGap()
+    yield { ...chunk, isPassing: this.#shadow?.admit(chunk.pages) === 'bypassed' }
   }
 
   /** Yields the next pages, if there are any. Those that are owed come first. */
   async *next(reader: StreamReader, until: AbortSignal): AsyncGenerator<StateChunk> {
     const pipe = this.#referring?.pipe ?? this.#control.pipe
     yield* this.#follow(reader, false)
-    // Until the target has begun all pages are left out, and it may take no run.
+    // Until the target has replied `begun`, all pages are left out, and it may take no run of the pipe.
     if (pipe !== undefined && this.#named?.hasBegun !== false) yield await reader.run(pipe, { until, packsWell: this.#packsWell })
     else yield* reader.placed ? reader.gather(until) : reader.section()
   }
@@ -107,17 +107,17 @@ export class MemoryExport implements Disposable {
     return (this.#named?.placedPages ?? 0) * PAGE_BYTES
   }
 
-  /** Adds what has been left out. */
+  /** Adds the pages that have been left out to the counts of the report. */
   count(reused: Reused): void {
     this.#named?.count(reused)
     if (this.#referring) reused.memoryFromDisks = this.#referring.foundPages * PAGE_BYTES
   }
 
-  /** The memory for a baseline, unless the encoder's image is one. */
+  /** The memory for a baseline, unless the encoder's shadow copy is one. */
   async left(): Promise<Omit<LeftMemory, typeof Symbol.asyncDispose> | undefined> {
     const reader = this.#reader
     const { baseline } = this.#path
-    if (reader === undefined || baseline === 'none' || this.#image?.isWhole) return undefined
+    if (reader === undefined || baseline === 'none' || this.#shadow?.isWhole) return undefined
     if (this.#referring && this.refersOnFastLink) return undefined
     const main = await this.#findMain(reader)
     if (main === undefined) return undefined
@@ -147,7 +147,10 @@ export class MemoryExport implements Disposable {
     return this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY
   }
 
-  /** Whether the rest is worth zstd. Leaving pages out lets a link run dry, which a pipe would take for a sign that packing does not pay. */
+  /**
+   * Whether the remaining pages are worth packing with zstd. Leaving pages out lets a link run dry, which a pipe would take for a sign that
+   * packing does not pay.
+   */
   get #packsWell(): boolean {
     return this.#bytesPerSecond <= (this.#referring || this.#named?.hasFound ? PACKED_BYTES_PER_SECOND : SLOW_BYTES_PER_SECOND)
   }

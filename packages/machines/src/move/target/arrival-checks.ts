@@ -73,7 +73,9 @@ export async function requireMemory(definition: MachineDefinition): Promise<void
   if (memory > freeBytes) throw machineError('ERR_MACHINE_NO_ROOM', message)
 }
 
-/** Kills a QEMU that hangs while it takes the rounds of a move. Its standby would otherwise count as ready, and hold its order up. */
+/**
+ * Kills a QEMU that hangs while it takes the rounds of a move. Its standby would otherwise count as ready, and hold up the command to move.
+ */
 export function killIfHanging(qemu: QemuProcess, definition: MachineDefinition, isTakingRounds: () => boolean): HangWatch {
   const limitMs = HANG_MS + stallMsOf(definition)
   return new HangWatch({

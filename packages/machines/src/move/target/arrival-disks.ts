@@ -9,13 +9,13 @@ import { asideOf } from '../../replication/primary/linked-disks.js'
 import { type SeedImage, seedImagesOf } from '../reuse/seed-image.js'
 
 /** Where an old copy lies while disks begin from it. A node that starts deletes this directory. */
-const formerOf = ({ directory }: MachineFiles): string => `${directory}.arriving`
+const oldCopyFolderOf = ({ directory }: MachineFiles): string => `${directory}.arriving`
 
 /** Replaces what a directory holds of a machine by empty disks, or by links to those of this node's replica. */
 export async function createForArrival(files: MachineFiles, record: MachineRecord, lineage?: Lineage, isLinked = false): Promise<void> {
   await files.remove()
   await files.create()
-  // The mark comes first, since a record without one says that its disks were lost.
+  // The marker file comes first, since a record without one says that its disks were lost.
   await files.writeMark({ disks: 'copy', isArriving: true })
   // After a failure the directory is removed, so no write may be under way then.
   const writes = await Promise.allSettled([files.writeRecord(record), ...(lineage ? [writeLineage(files, lineage)] : [])])
@@ -33,23 +33,23 @@ export async function hasCopyOf(files: MachineFiles, { identity }: Lineage): Pro
 /** Moves an old copy out of the way, so that the disks which replace it can begin from it. */
 export async function setOldCopyAside(files: MachineFiles): Promise<void> {
   await removeOldCopy(files)
-  await mkdir(formerOf(files), { mode: 0o700 })
+  await mkdir(oldCopyFolderOf(files), { mode: 0o700 })
   for (const path of files.presentDisks())
-    if (!(await files.isIrreplaceable(path))) await rename(path, join(formerOf(files), basename(path)))
+    if (!(await files.isIrreplaceable(path))) await rename(path, join(oldCopyFolderOf(files), basename(path)))
 }
 
 export function removeOldCopy(files: MachineFiles): Promise<void> {
-  return rm(formerOf(files), { recursive: true, force: true })
+  return rm(oldCopyFolderOf(files), { recursive: true, force: true })
 }
 
-/** What each disk may begin from. A replica that is behind is newer than an old copy. */
+/** Lists the seed images of each disk. A replica that is behind is newer than an old copy. */
 export async function seedImagesFor(
   files: MachineFiles,
   { definition }: MachineRecord,
   lineage: Lineage,
 ): Promise<(readonly SeedImage[])[]> {
   const aside = asideOf(files)
-  const folders = [...((await hasCopyOf(aside, lineage)) ? [aside.directory] : []), formerOf(files)]
+  const folders = [...((await hasCopyOf(aside, lineage)) ? [aside.directory] : []), oldCopyFolderOf(files)]
   const copiesOf = (path: string): string[] => folders.map((folder) => join(folder, basename(path)))
   return files.disksOf(definition).map((path, index) => seedImagesOf(definition, index, copiesOf(path)))
 }

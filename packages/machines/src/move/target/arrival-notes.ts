@@ -14,19 +14,19 @@ import { encodeFillReply, encodePlaceReply } from '../reuse/replies.js'
 import { WantedPages } from '../reuse/wanted-pages.js'
 import type { DiskImport } from './disk-import.js'
 
-interface NoteParts {
+interface ReuseParts {
   readonly disks: DiskImport
   readonly memoryBytes: number
   /** Puts all that has been written to the disks into their files, and lists those. */
   readonly diskFiles: () => Promise<readonly string[]>
-  /** Does the same, and lists all files in which pages may lie. */
+  /** Does the same as `diskFiles`, and lists all files in which pages may lie. */
   readonly sourceFiles: () => Promise<readonly PageSourceFile[]>
   readonly writer: () => StreamWriter
   readonly signal: AbortSignal
 }
 
-/** Acts on the notes that come with a running machine, and replies to them. */
-export class ArrivalNotes {
+/** Acts on the messages by which a running machine leaves out what this node has, and replies to them. */
+export class ArrivalReuse {
   readonly replies: AsyncQueue<Uint8Array> = new AsyncQueue({ max: 1 << 20, sizeOf: (reply) => reply.length })
   readonly #hints: MessageOf<'hints'>[] = []
   #hintedBytes = 0
@@ -52,7 +52,7 @@ export class ArrivalNotes {
     await this.#placing?.catch(() => undefined)
   }
 
-  async take(message: Message, parts: NoteParts): Promise<void> {
+  async take(message: Message, parts: ReuseParts): Promise<void> {
     switch (message.type) {
       case 'fill':
         this.replies.push(encodeFillReply(await parts.disks.fill(message)))
@@ -85,7 +85,7 @@ export class ArrivalNotes {
     }
   }
 
-  async #place({ bytesPerSecond, key }: MessageOf<'place'>, parts: NoteParts): Promise<void> {
+  async #place({ bytesPerSecond, key }: MessageOf<'place'>, parts: ReuseParts): Promise<void> {
     const wanted = new WantedPages(this.#hints.splice(0))
     const beside = parts.writer().besideStream()
     const { firstPage = 0, pages = Number.POSITIVE_INFINITY } = beside?.block ?? {}

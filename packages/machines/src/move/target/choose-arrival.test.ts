@@ -6,7 +6,7 @@ const ROOM: Record<string, number> = { whole: 100, [KNOWN]: 7 }
 const EMPTY: ArrivalFacts = {
   hasCurrentReplica: false,
   oldCopy: undefined,
-  roomFor: (state) => ROOM[state],
+  spaceFor: (state) => ROOM[state],
   availableBytes: 1000,
   disks: [{}],
   hasBaseline: false,
@@ -20,15 +20,15 @@ test.each<[string, Partial<ArrivalFacts>, string, number, string?]>([
   ['a current replica, and no room', { hasCurrentReplica: true, availableBytes: 0 }, 'replica', 0],
   ['a current replica beside an old copy', { hasCurrentReplica: true, ...copy(KNOWN) }, 'replica', -80],
   ['a copy in a state that the source knows', copy(KNOWN), 'known state', 7, KNOWN],
-  ['such a copy, since which nothing was written', { ...copy(KNOWN), roomFor: () => 0 }, 'known state', 0, KNOWN],
+  ['such a copy, since which nothing was written', { ...copy(KNOWN), spaceFor: () => 0 }, 'known state', 0, KNOWN],
   ['a copy in a state that the source has forgotten', copy('xxh3-128:forgotten'), 'old copy', 100],
   ['a copy in no state', copy(), 'old copy', 100],
   ['such a copy, and just the room for both', { ...copy(), availableBytes: 100 }, 'old copy', 100],
   ['such a copy, and a byte less', { ...copy(), availableBytes: 99 }, 'source', 20],
   ['the copy of another machine with that name', copy(undefined, false), 'source', 20],
-  ['nothing, and a source that names no room', { roomFor: () => undefined }, 'source', 0],
-])('the disks of a target that has %s', (_, facts, disksFrom, roomBytes, state) => {
-  expect(chooseArrival({ ...EMPTY, ...facts })).toEqual({ disksFrom, roomBytes, state, pagesFrom: expect.any(String) })
+  ['nothing, and a source that names no room', { spaceFor: () => undefined }, 'source', 0],
+])('the disks of a target that has %s', (_, facts, disksFrom, spaceBytes, state) => {
+  expect(chooseArrival({ ...EMPTY, ...facts })).toEqual({ disksFrom, spaceBytes, state, pagesFrom: expect.any(String) })
 })
 
 test.each<[string, Partial<ArrivalFacts>, string]>([

@@ -15,14 +15,14 @@ import { FILL_BYTES, NO_SEED_IMAGE, type OpenSeedImage, openSeedImage, type Piec
 interface ImportParts {
   readonly qemu: QemuProcess
   readonly files: MachineFiles
-  /** Those of the disks that are sent. */
+  /** The sizes of the disks that are sent. */
   readonly sizes: readonly number[]
   readonly seedImages: readonly (readonly SeedImage[])[]
   /** Ends all connections. */
   readonly signal: AbortSignal
 }
 
-/** qcow2 takes room in clusters, so only whole clusters of zeros are worth telling apart. */
+/** qcow2 allocates space in clusters, so only whole clusters of zeros are worth telling apart. */
 const CLUSTER_PAGES = 16
 const ZERO_CLUSTER = Buffer.alloc(CLUSTER_PAGES * PAGE_BYTES)
 /** Disks are flushed after this much, so that no single flush keeps the source waiting for long. */
@@ -71,8 +71,8 @@ export class DiskImport {
       this.#seedImage = { disk, open: await openSeedImage(seedImages[disk] ?? [], signal) }
     }
     const write = async (pieces: readonly Piece[]): Promise<void> => {
-      const noted = pieces.map(({ bytes, offsetBytes }) => Hints.of(files, disk).noteBytes(offsetBytes, bytes))
-      await Promise.all([this.#clientOf(disk + 1).write(pieces), ...noted])
+      const recorded = pieces.map(({ bytes, offsetBytes }) => Hints.of(files, disk).recordBytes(offsetBytes, bytes))
+      await Promise.all([this.#clientOf(disk + 1).write(pieces), ...recorded])
       await this.#count(bytesIn(pieces))
     }
     return (await this.#seedImage.open?.copy(ranges, write)) ?? NO_SEED_IMAGE
@@ -102,7 +102,7 @@ export class DiskImport {
   /** Writes the pages of a chunk, unless a pipe has placed them. */
   async write(chunk: PagesChunk): Promise<void> {
     if (chunk.placed === undefined) await this.#writeBytes(chunk)
-    await Hints.of(this.#parts.files, chunk.region - 1).notePages(chunk)
+    await Hints.of(this.#parts.files, chunk.region - 1).recordPages(chunk)
     await this.#count(chunk.pages.length * PAGE_BYTES)
   }
 

@@ -39,15 +39,15 @@ import { EXTENSION, invalid } from '../reuse/notes.js'
 import type { PageSourceFile } from '../reuse/page-source-file.js'
 import { type ArrivingMemory, killIfHanging, requireMemory, requireSameMachine, tryBeside } from './arrival-checks.js'
 import { createForArrival, hasCopyOf, removeOldCopy, seedImagesFor, setOldCopyAside } from './arrival-disks.js'
-import { ArrivalNotes } from './arrival-notes.js'
+import { ArrivalReuse } from './arrival-notes.js'
 import { type ArrivalPlan, chooseArrival } from './choose-arrival.js'
 import { DiskImport } from './disk-import.js'
 
 /**
  * How far an arrival has come. docs/wire/machines.md has a diagram of the exchange.
  * - `new`, `preparing`: no QEMU waits for the machine yet.
- * - `prepared`: one does, and no chunk has come.
- * - `disks`: the first chunk has named the state that the disks here have, and their first pass arrives.
+ * - `prepared`: a QEMU waits for the machine, and no chunk has come.
+ * - `disks`: the opening has named the state that the disks here have, and their first pass arrives.
  * - `memory`: QEMU's stream has begun.
  * - `whole`: the state of the devices has come, which is the last.
  * - `loaded`: QEMU has taken all of it, and the disks are synced.
@@ -82,7 +82,7 @@ interface LaunchParts {
   readonly lineage: Lineage
   readonly manifest: WorkloadManifest
   readonly record: MachineRecord
-  readonly room: DiskRoom
+  readonly space: DiskRoom
 }
 
 const MEMORY_SOCKET = 'in.sock'
@@ -92,26 +92,35 @@ const LAST_WORDS_MS = 1_000
 /** Receives one machine into a QEMU that waits with its guest paused. Whatever can fail does so before ownership moves. */
 export class MachineTarget implements HostingTarget {
   /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
-  former: Digest | undefined
+  keptState: Digest | undefined
   readonly borrowsPages = true
   readonly extensions: string[] = [CONSOLE_EXTENSION, EXTENSION.notes]
-  readonly #notes = new ArrivalNotes()
-  readonly replies: AsyncIterable<Uint8Array> = this.#notes.replies
-  /** From the end of `prepare` on, it is present only if its disks become the machine's. */
+  readonly #reuse = new ArrivalReuse()
+  readonly replies: AsyncIterable<Uint8Array> = this.#reuse.replies
+  /** This node's replica of the machine. From the end of `prepare` on, it is present only if its disks become the machine's. */
   #replica: ReplicaDisks | undefined
   readonly #site: MoveSite
   readonly #connections = new AbortController()
+  /** Keeps other arrivals and starts out of the machine's directory. */
   #claim: Disposable | undefined
-  #room: DiskRoom | undefined
-  /** Set once the directory holds nothing but a copy. */
+  /** The disk space that is reserved for the arrival. */
+  #space: DiskRoom | undefined
+  /** The machine's directory, once it holds nothing but a copy. `discard` then gives the arrival in it up. */
   #files: MachineFiles | undefined
+  /** The QEMU that `discard` must end. It is undefined once the machine runs or is detached. */
   #qemu: QemuProcess | undefined
+  /** Kills that QEMU if it hangs while it takes the rounds. */
   #watch: HangWatch | undefined
+  /** The guest's network, which holds the frames that arrive before the guest does. */
   #cable: Cable | BridgeCable | undefined
+  /** What `prepare` has set up. It is present from the state `prepared` on. */
   #prepared: Prepared | undefined
+  /** Writes the migration stream to QEMU. It is present from the state `memory` on. */
   #writer: StreamWriter | undefined
-  #isToRun = true
+  /** Whether the guest is to run after the move, as the state of the devices says. */
+  #shouldRun = true
   #state: State = 'new'
+  /** The import or the prefetch that is under way, whose end `discard` waits for. */
   #importing: Promise<unknown> | undefined
 
   constructor(site: MoveSite, replica?: ReplicaDisks) {
@@ -150,7 +159,7 @@ export class MachineTarget implements HostingTarget {
       await this.#dropSeedImages()
       await disks.finish()
       // The disks of a replica go on changing, so their links must not stay as a copy of this state.
-      if (this.#files?.hasDisks && !this.#replica) this.former = name
+      if (this.#files?.hasDisks && !this.#replica) this.keptState = name
       this.#enter('stored')
     })
   }
@@ -163,9 +172,9 @@ export class MachineTarget implements HostingTarget {
     if (this.#state === 'prepared') throw invalid('pages come before it says which disks they build on')
     if (region > 0) return this.#require().disks.sink(region, run)
     const writer = this.#requireWriter()
-    // At that rate, QEMU's page faults would cost the node's threads more than all their other work.
+    // On a link so fast that pages come unpacked, QEMU's page faults would cost the node's threads more than all their other work.
     if (run.isUnpacked) writer.useOnlyStream()
-    return this.#notes.sinkFor(await writer.sink())
+    return this.#reuse.sinkFor(await writer.sink())
   }
 
   async sync(): Promise<void> {
@@ -180,15 +189,15 @@ export class MachineTarget implements HostingTarget {
     this.#files = undefined
     const machine = new Machine(record, files, qemu, this.#site)
     await Promise.all([machine.cable?.open(), this.#replica?.close()])
-    if (this.#replica && !this.#isToRun) await activateDisks(qemu, record.definition.disks.length)
-    await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp).then(() => machine.readCondition()))
-    // The mark of a durable machine goes when its copy is recorded, which its keepers need not wait for.
+    if (this.#replica && !this.#shouldRun) await activateDisks(qemu, record.definition.disks.length)
+    await (this.#shouldRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp).then(() => machine.readCondition()))
+    // The marker file of a durable machine is removed when its copy is recorded, which its replicas need not wait for.
     if (machine.replica) machine.replica.hasArrived = true
     else await files.removeMark()
     this.#qemu = undefined
     this.#cable = undefined
     await this.discard()
-    // Best effort: a baseline that stays only takes room from others.
+    // Best effort: a baseline that stays only takes space from others.
     this.#site.baselines.forget([record.id]).catch(() => undefined)
     return machine
   }
@@ -196,7 +205,7 @@ export class MachineTarget implements HostingTarget {
   async discard(): Promise<void> {
     this.#connections.abort()
     this.#watch?.[Symbol.dispose]()
-    this.#notes.replies.fail(this.#connections.signal.reason)
+    this.#reuse.replies.fail(this.#connections.signal.reason)
     this.#cable?.unplug('detached')
     const qemu = this.#qemu
     const files = this.#files
@@ -205,11 +214,11 @@ export class MachineTarget implements HostingTarget {
     try {
       await qemu?.end()
       await this.#importing?.catch(() => undefined)
-      await this.#notes.close()
-      await files?.abandonArrival(this.former)
+      await this.#reuse.close()
+      await files?.abandonArrival(this.keptState)
       if (files) await Promise.all([removeOldCopy(files), sweepHints(this.#site.directory)])
     } finally {
-      this.#room?.[Symbol.dispose]()
+      this.#space?.[Symbol.dispose]()
       this.#claim?.[Symbol.dispose]()
     }
   }
@@ -235,29 +244,29 @@ export class MachineTarget implements HostingTarget {
     if (run === undefined) throw invalid('it does not name its run')
     const record = { id, run, definition }
     const lineage = arrivingLineage(manifest)
-    const room = new DiskRoom(id, files.directory)
-    this.#room = room
+    const space = new DiskRoom(id, files.directory)
+    this.#space = space
     const oldCopy = await inspectOldCopy(files, id, run)
     const plan = chooseArrival({
       hasCurrentReplica: (await this.#replica?.isCurrent(requires['links'] ?? '')) === true,
       oldCopy: oldCopy && { ...oldCopy, isOfSameDisks: await hasCopyOf(files, lineage) },
-      roomFor: (state) => (`room ${state}` in requires ? Number(requires[`room ${state}`]) : undefined),
-      availableBytes: await room.availableBytes(),
+      spaceFor: (state) => (`room ${state}` in requires ? Number(requires[`room ${state}`]) : undefined),
+      availableBytes: await space.availableBytes(),
       disks: definition.disks,
       hasBaseline: this.#site.baselines.find(id) !== undefined,
       hasAddon: pipeBackend().kind === 'native',
     })
-    await room.reserve(plan.roomBytes)
+    await space.reserve(plan.spaceBytes)
     await requireMemory(definition)
-    // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
+    // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy is deleted.
     if (plan.disksFrom !== 'known state' && oldCopy !== undefined) await tryBeside(files, record, launch, manifest)
     if (plan.disksFrom === 'replica') this.extensions.push(EXTENSION.replica, EXTENSION.lateMark)
     else this.#replica = undefined
     if (plan.pagesFrom !== 'nowhere') this.extensions.push(EXTENSION.names)
     if (plan.pagesFrom === 'equal disks') this.extensions.push(EXTENSION.disksOnly, EXTENSION.references)
-    this.former = plan.state
+    this.keptState = plan.state
     onLikely?.()
-    const { memory, qemu } = await this.#launch(plan, { files, launch, lineage, manifest, record, room })
+    const { memory, qemu } = await this.#launch(plan, { files, launch, lineage, manifest, record, space })
     this.#watch = killIfHanging(qemu, definition, () => this.#state === 'disks' || this.#state === 'memory')
     // The frames of the pause arrive before the guest does.
     this.#cable = this.#site.network.cableOf(record, qemu)
@@ -277,15 +286,15 @@ export class MachineTarget implements HostingTarget {
   }
 
   /** Gives a new QEMU the disks of the plan, and compares it with the source's. */
-  async #launch({ disksFrom, roomBytes, state }: ArrivalPlan, parts: LaunchParts): Promise<Pick<Prepared, 'memory' | 'qemu'>> {
-    const { files, launch, lineage, manifest, record, room } = parts
+  async #launch({ disksFrom, spaceBytes, state }: ArrivalPlan, parts: LaunchParts): Promise<Pick<Prepared, 'memory' | 'qemu'>> {
+    const { files, launch, lineage, manifest, record, space } = parts
     const { definition } = record
     if (disksFrom !== 'known state') {
       this.#files = files
       if (disksFrom === 'old copy') await setOldCopyAside(files)
       await createForArrival(files, record, lineage, disksFrom === 'replica')
       // The reservation has counted from what the directory held before.
-      if (disksFrom === 'old copy') await room.reserve(roomBytes)
+      if (disksFrom === 'old copy') await space.reserve(spaceBytes)
     }
     const qemu = await QemuProcess.launch(files, launch)
     this.#qemu = qemu
@@ -337,19 +346,19 @@ export class MachineTarget implements HostingTarget {
   async #takeDeviceState({ devices, shouldRun }: MessageOf<'device-state'>): Promise<void> {
     const { disks, record } = this.#require()
     this.#requireOpen()
-    this.#notes.requireSettled()
+    this.#reuse.requireSettled()
     this.#enter('whole')
-    this.#isToRun = shouldRun
+    this.#shouldRun = shouldRun
     // The devices find the disks as the guest has left them.
     await Promise.all([
       disks.finish().then(() => this.#writer?.end(devices)),
-      this.#files?.writeMark({ disks: 'arrived', state: this.former, run: record.run, isToRun: shouldRun }),
+      this.#files?.writeMark({ disks: 'arrived', state: this.keptState, run: record.run, isToRun: shouldRun }),
     ])
   }
 
   #takeOpening(chunk: StateChunk): void {
     const message = chunk.kind === 'opaque' ? parseMessage(chunk.bytes, 'opening') : undefined
-    if (message?.type !== 'opening' || message.baseState !== (this.former ?? ''))
+    if (message?.type !== 'opening' || message.baseState !== (this.keptState ?? ''))
       throw invalid('it builds on other disks than this node has')
     this.#enter('disks')
   }
@@ -376,10 +385,10 @@ export class MachineTarget implements HostingTarget {
       else if (chunk.kind === 'opaque') {
         const message = parseMessage(chunk.bytes, this.#state === 'disks' ? 'stream-head' : 'device-state')
         if (message.type === 'console' || message.type === 'stream-head' || message.type === 'device-state') yield message
-        else await this.#notes.take(message, parts)
+        else await this.#reuse.take(message, parts)
       }
     }
-    this.#notes.replies.end()
+    this.#reuse.replies.end()
   }
 
   async #diskFiles(): Promise<readonly string[]> {
@@ -402,13 +411,13 @@ export class MachineTarget implements HostingTarget {
     ]
   }
 
-  /** The first pass over the disks is over. */
+  /** Closes and deletes the seed images. Call this when the first pass over the disks is over. */
   async #dropSeedImages(): Promise<void> {
     await this.#prepared?.disks.endFirstPass()
     if (this.#files) await removeOldCopy(this.#files)
   }
 
-  /** Runs an import, and gives its failure the words of a QEMU that has ended over it. */
+  /** Runs an import, and reports its failure with QEMU's own message if that has ended because of it. */
   async #receive<T>(work: () => Promise<T>): Promise<T> {
     const { qemu, record } = this.#require()
     const result = work()

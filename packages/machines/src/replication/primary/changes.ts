@@ -1,4 +1,4 @@
-// What the owner of a durable machine sends to its keepers, and what they write to their journals: docs/wire/durable-machines.md.
+// What the owner of a durable machine sends to its replicas, and what they write to their journals: docs/wire/durable-machines.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
 import type { LogPosition } from '@dwcp/interface'
@@ -16,7 +16,7 @@ export type Change =
   | { readonly kind: 'mark'; readonly mark: string }
   | ({ readonly kind: 'position' } & LogPosition)
 
-/** Begins the stream with which a keeper catches up. No checkpoint of a program begins with it. */
+/** Begins the stream with which a replica catches up. No checkpoint of a program begins with it. */
 export const CATCH_UP_BYTE = 0xd1
 /** The longest batch of changes. */
 export const MAX_BATCH_BYTES: number = 8 << 20
@@ -43,7 +43,7 @@ export function encodeChange(change: Change): Uint8Array {
   return bytes ? Buffer.concat([head, bytes]) : head
 }
 
-/** @param sizes - Those of the disks, beyond which no write may reach. @throws `ERR_MIGRATION_PROTOCOL` */
+/** @param sizes - The sizes of the disks, beyond which no write may reach. @throws `ERR_MIGRATION_PROTOCOL` */
 export function decodeBatch(batch: Uint8Array, sizes: readonly number[]): readonly Change[] {
   const from = new ByteReader(batch, protocolError)
   const changes: Change[] = []

@@ -11,7 +11,7 @@ import type { MachineFiles } from '../../qemu/machine-files.js'
 export interface CopyRecord {
   readonly id: string
   readonly settings: DurableSettings
-  /** Absent while the disks are not whole. */
+  /** How far the copy has followed its owner. It is absent while the disks are not whole. */
   readonly position?: LogPosition | undefined
   /** The bitmap of the owner's QEMU that has all places in which the disks may differ from its own. */
   readonly mark?: string | undefined

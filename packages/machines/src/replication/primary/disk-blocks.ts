@@ -9,7 +9,7 @@ import type { DiskRange, NbdClient } from '../../qemu/stream/nbd-client.js'
 import { hasData } from '../../qemu/stream/nbd-client.js'
 import { MAX_WRITE_BYTES } from './changes.js'
 
-/** An answer ends when it has so many blocks, so that it fits into a message. */
+/** The most blocks of an answer, so that it fits into a message. */
 export const BLOCKS_AT_ONCE = 2048
 
 export const BLOCK_HASH_BYTES = 32
@@ -84,7 +84,7 @@ export async function hashBlocks(client: NbdClient, { fromBytes }: BlocksQuestio
   for await (const range of dataRangesOf(client, fromBytes, endBytes)) {
     if (offsets.length >= BLOCKS_AT_ONCE) return { endBytes: range.offsetBytes, offsets, hashes: Buffer.concat(hashes), isStrong: true }
     const bytes = await readRange(client, range)
-    await hints.noteBytes(range.offsetBytes, bytes)
+    await hints.recordBytes(range.offsetBytes, bytes)
     for (let at = 0; at < range.lengthBytes; at += BLOCK_BYTES) {
       offsets.push(range.offsetBytes + at)
       hashes.push(blake3.digest(bytes.subarray(at, at + BLOCK_BYTES)))

@@ -1,4 +1,4 @@
-// What the owner and the keepers of a machine each find out about their own disks, and what they ask each other.
+// What the owner and the replicas of a machine each find out about their own disks, and what they ask each other.
 
 import { stat } from 'node:fs/promises'
 import { isUint8Array } from 'node:util/types'
@@ -16,11 +16,11 @@ import { dataRangesOf, readRange } from './disk-blocks.js'
 
 /** Disks are compared in chunks of this length. */
 export const CHUNK_BYTES: number = MAX_WRITE_BYTES
-/** One question about the chunks with data covers so much of a disk. */
+/** How much of a disk one question about the chunks with data covers. */
 export const WINDOW_BYTES: number = 256 * CHUNK_BYTES
-/** So many bytes fit into an answer. */
+/** The most bytes of a disk that fit into an answer. */
 export const PIECE_BYTES: number = 32 << 10
-/** In the background, the tables of an image are checked only this often, since that starts a process. */
+/** In the background, the tables of a disk image are checked only this often, since that starts a process. */
 const TABLES_MS = 600_000
 const TABLE_ATTEMPTS = 3
 /** The exit codes of `qemu-img check` for an image that cannot be opened, and for a corrupt one. Leaked clusters do no harm. */
@@ -30,7 +30,7 @@ const rangeUpTo = (maxBytes: number) => ({ disk: Count, offsetBytes: Count, leng
 
 /** A question about a part of one disk. */
 export type Reading = DiskRange & { readonly step: 'chunks' | 'digest' | 'bytes'; readonly disk: number }
-/** What an owner asks a keeper during a comparison: docs/wire/durable-machines.md. */
+/** What an owner asks a replica during a comparison: docs/wire/durable-machines.md. */
 export type CheckQuestion =
   | Reading
   | { readonly step: 'exists' }
@@ -46,13 +46,13 @@ export const CheckQuestionSchema: v.GenericSchema<unknown, CheckQuestion> = v.va
   v.object({ step: v.literal('end'), fault: v.optional(Reason) }),
 ])
 
-/** Has the field that its question names, or the `fault` that was found instead. */
+/** An answer has the field that its question names, or the `fault` that was found instead. */
 export interface CheckAnswer {
   readonly chunks?: readonly number[] | undefined
   readonly digest?: string | undefined
-  /** Beside `digest`: the one on which all copies agreed when this keeper was the owner, if nothing was written there since. */
+  /** Beside `digest`: the one on which all copies agreed when this replica was the owner, if nothing was written there since. */
   readonly agreed?: string | undefined
-  /** Beside `digest`: the checksums that this keeper has of the chunk's pages and sectors. */
+  /** Beside `digest`: the checksums that this replica has of the chunk's pages and sectors. */
   readonly pageSums?: Uint8Array | undefined
   readonly sectorSums?: Uint8Array | undefined
   readonly bytes?: Uint8Array | undefined
@@ -100,7 +100,7 @@ export async function readDisk(client: NbdClient, reading: Reading, files: Machi
     }
     const bytes = await readRange(client, reading)
     if (step === 'bytes') return { bytes }
-    await Hints.of(files, disk).noteBytes(offsetBytes, bytes)
+    await Hints.of(files, disk).recordBytes(offsetBytes, bytes)
     return { bytes, digest: Buffer.from(await (await loadHash()).xxh3_128Async(bytes)).toString('base64') }
   } catch (error) {
     if (!isInputOutputError(error)) throw error
@@ -121,7 +121,7 @@ export class FileWatch {
   }
 
   /** Finds a file that is gone, cut or replaced. Only a cut one no longer gives what was written to it, to whoever has it open. */
-  async look(): Promise<{ readonly fault: string; readonly isCut?: boolean } | undefined> {
+  async scan(): Promise<{ readonly fault: string; readonly isCut?: boolean } | undefined> {
     const paths = await this.#files.readRecord().then(
       ({ definition }) => this.#files.disksOf(definition),
       (error: unknown) => (isSystemError(error, 'EMFILE', 'ENFILE', 'ENOMEM') ? Promise.reject(error) : undefined),
@@ -152,9 +152,9 @@ export class FileWatch {
   }
 }
 
-/** Checks the tables of an image. */
+/** Checks the tables of a disk image. */
 export async function whyCorrupt(path: string): Promise<string | undefined> {
-  // Without its base, whose file is not part of the copy.
+  // The image is opened without its base, whose file is not part of the copy.
   const image = `json:${JSON.stringify({ driver: 'qcow2', backing: null, file: { driver: 'file', filename: path } })}`
   for (let attempt = 0; attempt < TABLE_ATTEMPTS; attempt++) {
     const before = await stat(path)

@@ -1,4 +1,4 @@
-// What the disks of a running machine should hold. Where its copies differ, this says which of them has rotted.
+// Checksums of what the disks of a running machine should hold. Where its copies differ, they say which one is corrupt.
 import { withoutUndefined } from '@dwcp/base'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
@@ -20,12 +20,12 @@ const HASH_BYTES = 16
 const MAX_CHUNKS = { pages: 32_768, sectors: 1_024 } as const
 const ZEROS = Buffer.alloc(CHUNK_BYTES)
 
-/** The checksums of blocks of one length, by chunk. The chunk that was written longest ago makes room for a new one. */
+/** The checksums of blocks of one length, by chunk. The chunk that was written longest ago is evicted for a new one. */
 class BlockSums {
   readonly chunks = new Map<number, Buffer>()
   readonly #blockBytes: number
   readonly #maxChunks: number
-  /** Until it is loaded, no checksum is made. */
+  /** No checksum is made until the hash function is loaded. */
   #hash: Hash | undefined
 
   constructor(blockBytes: number, maxChunks: number) {
@@ -66,7 +66,7 @@ class BlockSums {
     return true
   }
 
-  /** Takes the checksums that it lacks of a chunk, as far as there is room. */
+  /** Takes the checksums that it lacks of a chunk, unless it holds too many chunks already. */
   adopt(key: number, others: Uint8Array | undefined, writes: readonly DiskWrite[]): void {
     const sums = this.chunks.get(key) ?? (this.chunks.size < this.#maxChunks ? this.#empty() : undefined)
     if (sums === undefined || others?.length !== sums.length) return
@@ -103,7 +103,7 @@ class BlockSums {
 
 /**
  * Checksums of what the guest has written, and of what all copies have agreed on. None comes from the bytes of one copy alone, so a copy
- * that fails one is bad. They hold only for as long as each write is noted.
+ * that fails one is bad. They hold only for as long as each write is recorded.
  */
 export class DiskChecksums {
   /** The digests on which all copies have agreed, of the chunks that were not written since. Unlike the checksums, they cover any disk. */
@@ -112,12 +112,12 @@ export class DiskChecksums {
   /** Only the chunks in which the guest writes parts of pages have these. */
   readonly #sectors = new BlockSums(SECTOR_BYTES, MAX_CHUNKS.sectors)
 
-  /** @param isOfGuest - False if the bytes were read from another copy, which may have rotted. */
-  noteWrite(write: DiskWrite, isOfGuest = true): void {
+  /** @param isOfGuest - False if the bytes were read from another copy, which may be corrupt. */
+  recordWrite(write: DiskWrite, isOfGuest = true): void {
     for (const piece of piecesOf(write)) {
       const { disk, lengthBytes, offsetBytes } = piece
       const atBytes = offsetBytes - write.offsetBytes
-      // A whole chunk of zeros takes no room, and one trim may have thousands.
+      // A whole chunk of zeros gets no checksums, and one trim may have thousands.
       const written = write.bytes?.subarray(atBytes, atBytes + lengthBytes) ?? (lengthBytes < CHUNK_BYTES ? ZEROS : undefined)
       const bytes = isOfGuest ? written : undefined
       this.agreed.delete(keyOf(disk, offsetBytes))
@@ -127,7 +127,7 @@ export class DiskChecksums {
   }
 
   /** Call this when all copies have these bytes. */
-  noteEqual(read: ChunkRead): void {
+  recordEqual(read: ChunkRead): void {
     const key = keyOf(read.place.disk, read.place.offsetBytes)
     this.#pages.adopt(key, this.#pages.of(read), read.writes)
     if (this.#sectors.chunks.has(key)) this.#sectors.adopt(key, this.#sectors.of(read), read.writes)
@@ -138,7 +138,7 @@ export class DiskChecksums {
     return this.#pages.matches(read) && this.#sectors.matches(read)
   }
 
-  /** What is known of a chunk, as a keeper tells it to its owner. */
+  /** What is known of a chunk, as a replica tells it to its owner. */
   of(key: number): CheckAnswer {
     return withoutUndefined({
       agreed: this.agreed.get(key),
@@ -147,7 +147,7 @@ export class DiskChecksums {
     })
   }
 
-  /** Takes over what a keeper knows of a chunk from before this owner heard the writes. @param writes - Those since it was asked. */
+  /** Takes over what a replica knows of a chunk from before this owner heard the writes. @param writes - Those since it was asked. */
   inherit(key: number, { agreed, pageSums, sectorSums }: CheckAnswer, writes: readonly DiskWrite[]): void {
     if (agreed !== undefined && writes.length === 0 && !this.agreed.has(key)) this.agreed.set(key, agreed)
     this.#pages.adopt(key, pageSums, writes)

@@ -30,15 +30,15 @@ interface ComparisonParts {
   readonly qemu: QemuProcess
   readonly files: MachineFiles
   readonly definition: MachineDefinition
-  /** The keepers that have caught up, each with signals of which one aborts when it may have missed a write. */
-  readonly keepers: () => ReadonlyMap<string, readonly AbortSignal[]>
-  /** Resolves when the keepers that answers wait for have caught up, or with false when they have had a while for that. */
+  /** The replicas that have caught up, each with signals of which one aborts when it may have missed a write. */
+  readonly replicas: () => ReadonlyMap<string, readonly AbortSignal[]>
+  /** Resolves when the replicas that answers wait for have caught up, or with false when they have had a while for that. */
   readonly caughtUp: (signal: AbortSignal) => Promise<boolean>
-  readonly ask: (keeper: string, question: CheckQuestion, signal: AbortSignal) => Promise<CheckAnswer>
-  /** Resolves when these keepers have all writes that were heard of before the call. */
-  readonly flush: (keepers: readonly string[], signal: AbortSignal) => Promise<void>
-  /** Ends the link to a keeper. */
-  readonly refuse: (keeper: string, fault: string) => void
+  readonly ask: (replica: string, question: CheckQuestion, signal: AbortSignal) => Promise<CheckAnswer>
+  /** Resolves when these replicas have all writes that were heard of before the call. */
+  readonly flush: (replicas: readonly string[], signal: AbortSignal) => Promise<void>
+  /** Ends the link to a replica. */
+  readonly refuse: (replica: string, fault: string) => void
   readonly isMoving: () => boolean
 }
 
@@ -46,21 +46,24 @@ interface ComparisonParts {
 interface Pass {
   readonly check: CopyCheck
   readonly signal: AbortSignal
-  /** The keepers that still take part. */
-  readonly keepers: Set<string>
+  /** The replicas that still take part. */
+  readonly replicas: Set<string>
   readonly faults: Map<string, string>
-  /** The keepers that were found to differ. */
+  /** The replicas that were found to differ. */
   readonly differing: Set<string>
 }
 
 type Place = Omit<Reading, 'step'>
 
-/** Stands for this node's copy among the keepers. No node has this name. */
+/** The name that stands for this node's copy among those of the replicas. No node has this name. */
 const OWN = ''
 /** Begins the names of the exports that a comparison reads. */
 const EXPORT_PREFIX = 'dwcp-compare-'
 
-/** How soon after a write the length of the files is noted. A cut shows by that only if it takes more than they have grown since. */
+/**
+ * How soon after a write the length of the files is recorded. A truncation is found by that only if it removes more than they have grown
+ * since.
+ */
 const GROWTH_MS = 200
 
 function refuseFor(reason: string | undefined): void {
@@ -68,26 +71,31 @@ function refuseFor(reason: string | undefined): void {
 }
 
 /**
- * Compares the disks of a running machine with those of its keepers, chunk by chunk. The guest is never held. What it writes during the
+ * Compares the disks of a running machine with those of its replicas, chunk by chunk. The guest is never held. What it writes during the
  * comparison of a chunk is left out, since all copies have just got those bytes anew.
  *
  * Where copies differ, the checksums of what the guest has written, or of what they last agreed on, decide. Otherwise a majority does.
  */
 export class DiskComparison {
-  /** The checksums when the guest last stopped for a move. If it has left, they say which side of that move has rotted. */
+  /** The checksums when the guest last stopped for a move. If it has left, they say which side of that move is corrupt. */
   checksumsAtHandOver: DiskChecksums | undefined
   readonly #parts: ComparisonParts
   readonly #watch: FileWatch
   #checksums = new DiskChecksums()
-  /** The keepers whose copies differ from this node's while nothing decides, each with the first such place. `OWN` stands for a change in all. */
+  /**
+   * The replicas whose copies differ from this node's while nothing decides, each with the first such place. `OWN` stands for a change in
+   * all.
+   */
   readonly #disputes = new Map<string, string>()
-  /** The keepers that were once found equal to all others. Any other may only repeat the damage that these disks had when it was filled. */
+  /**
+   * The replicas that were once found equal to all others. Any other may only repeat the damage that these disks had when it was filled.
+   */
   readonly #proven = new Set<string>()
   /** The chunk that is being compared, and the writes to it meanwhile. */
   #current: { readonly key: number; readonly writes: DiskWrite[] } | undefined
   /** Why this node's disks no longer give what the guest has written. */
   #damage: string | undefined
-  #isLookDue = false
+  #isScanDue = false
 
   constructor(parts: ComparisonParts) {
     this.#parts = parts
@@ -99,18 +107,18 @@ export class DiskComparison {
     })
   }
 
-  noteWrite(write: DiskWrite): void {
+  recordWrite(write: DiskWrite): void {
     const { bytes, disk, offsetBytes } = write
-    if (bytes !== undefined) void Hints.of(this.#parts.files, disk).noteBytes(offsetBytes, bytes)
-    if (!this.#isLookDue) setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
-    this.#isLookDue = true
-    this.#checksums.noteWrite(write)
+    if (bytes !== undefined) void Hints.of(this.#parts.files, disk).recordBytes(offsetBytes, bytes)
+    if (!this.#isScanDue) setTimeout(() => this.#recordGrowth(), GROWTH_MS).unref()
+    this.#isScanDue = true
+    this.#checksums.recordWrite(write)
     for (const piece of piecesOf(write)) if (this.#current?.key === keyOf(disk, piece.offsetBytes)) this.#current.writes.push(piece)
   }
 
-  /** Notes how long the files are, so that a later cut is found. */
+  /** Records how long the files are, so that a later cut is found. */
   async begin(): Promise<void> {
-    await this.#look()
+    await this.#scanFiles()
   }
 
   /** Call this when writes may have gone unheard. */
@@ -125,57 +133,57 @@ export class DiskComparison {
     this.checksumsAtHandOver = tap?.aborted === false ? this.#checksums : undefined
   }
 
-  /** Call this before these disks overwrite a copy. @param keeper - Without one, they are about to move, which may overwrite any copy. */
-  async requireTrusted(keeper?: { readonly name: string; readonly isCompared: boolean; readonly isWhole: boolean }): Promise<void> {
-    if (keeper?.isCompared) this.#proven.delete(keeper.name)
-    await this.#look()
-    const isDisputed = keeper === undefined || (keeper.isCompared && keeper.isWhole && this.#disputes.has(keeper.name))
+  /** Call this before these disks overwrite a copy. @param replica - Without one, they are about to move, which may overwrite any copy. */
+  async requireTrusted(replica?: { readonly name: string; readonly isCompared: boolean; readonly isWhole: boolean }): Promise<void> {
+    if (replica?.isCompared) this.#proven.delete(replica.name)
+    await this.#scanFiles()
+    const isDisputed = replica === undefined || (replica.isCompared && replica.isWhole && this.#disputes.has(replica.name))
     refuseFor(this.#damage ?? (isDisputed ? this.#difference : undefined))
   }
 
   async verify(check: CopyCheck): Promise<CopyVerdict> {
-    const isReadable = check.depth === 'bytes' && (await this.#look()) === undefined && this.#damage === undefined
+    const isReadable = check.depth === 'bytes' && (await this.#scanFiles()) === undefined && this.#damage === undefined
     const compared = isReadable ? await this.#compare(check) : {}
-    const fault = (await this.#look()) ?? this.#damage
+    const fault = (await this.#scanFiles()) ?? this.#damage
     return { ...compared, fault, difference: this.#difference, writtenMs: this.#watch.writtenMs }
   }
 
   get #difference(): string | undefined {
-    const [[keeper, place] = []] = this.#disputes
-    if (keeper === undefined) return undefined
-    return keeper === OWN
+    const [[replica, place] = []] = this.#disputes
+    if (replica === undefined) return undefined
+    return replica === OWN
       ? `${place} has changed in all copies`
-      : `they differ from those on ${keeper} in ${place}, and nothing says which are right`
+      : `they differ from those on ${replica} in ${place}, and nothing says which are right`
   }
 
-  #noteGrowth(): void {
+  #recordGrowth(): void {
     // The next check meets the same error.
-    void this.#look()
+    void this.#scanFiles()
       .catch(() => undefined)
-      .then(() => (this.#isLookDue = false))
+      .then(() => (this.#isScanDue = false))
   }
 
-  async #look(): Promise<string | undefined> {
-    const found = await this.#watch.look()
+  async #scanFiles(): Promise<string | undefined> {
+    const found = await this.#watch.scan()
     if (found?.isCut) this.#damage ??= found.fault
     return found?.fault
   }
 
   async #compare(check: CopyCheck): Promise<CopyVerdict> {
     const { ask, definition, qemu } = this.#parts
-    // Just after a move, the former owner counts as a replica and is still catching up.
+    // Just after a move, the previous owner counts as a replica and is still catching up.
     const areAllIn = !check.isOrdered || (await this.#parts.caughtUp(check.signal))
-    const links = [...this.#parts.keepers()]
-    const keepers = new Set(links.map(([keeper]) => keeper))
+    const links = [...this.#parts.replicas()]
+    const replicas = new Set(links.map(([replica]) => replica))
     using ending = new LinkedAbort(check.signal, qemu.qmp.closed)
-    const pass: Pass = { check, signal: ending.signal, keepers, faults: new Map(), differing: new Set() }
+    const pass: Pass = { check, signal: ending.signal, replicas, faults: new Map(), differing: new Set() }
     const tables = await this.#watch.checkTables(check.isOrdered)
     this.#damage ??= tables
-    for (const keeper of [...this.#disputes.keys()].filter((copy) => copy !== OWN)) {
-      const answer = await ask(keeper, { step: 'exists' }, pass.signal).catch(() => undefined)
-      if (answer?.exists === false) this.#disputes.delete(keeper)
+    for (const replica of [...this.#disputes.keys()].filter((copy) => copy !== OWN)) {
+      const answer = await ask(replica, { step: 'exists' }, pass.signal).catch(() => undefined)
+      if (answer?.exists === false) this.#disputes.delete(replica)
     }
-    await this.#askKeepers(pass, { step: 'begin', isOrdered: check.isOrdered })
+    await this.#askReplicas(pass, { step: 'begin', isOrdered: check.isOrdered })
     for (const [disk, { size }] of definition.disks.entries()) {
       if (this.#isOver(pass)) break
       const id = `${EXPORT_PREFIX}${randomUUID()}`
@@ -188,9 +196,9 @@ export class DiskComparison {
         await check.pace(PIECE_BYTES)
         for (let offsetBytes = fromBytes; offsetBytes < fromBytes + window.lengthBytes; offsetBytes += CHUNK_BYTES) {
           if (!offsets.has(offsetBytes) || this.#isOver(pass)) continue
-          // A keeper that has missed a write would look damaged.
+          // A replica that has missed a write would seem to be damaged.
           const requireLinks = (): void => {
-            for (const [keeper, ends] of links) if (keepers.has(keeper)) for (const end of ends) end.throwIfAborted()
+            for (const [replica, ends] of links) if (replicas.has(replica)) for (const end of ends) end.throwIfAborted()
           }
           const place = { disk, offsetBytes, lengthBytes: Math.min(CHUNK_BYTES, size - offsetBytes) }
           await this.#compareChunk(pass, client, place, requireLinks)
@@ -199,19 +207,19 @@ export class DiskComparison {
       }
     }
     const replicaFaults = Object.fromEntries(pass.faults)
-    if (this.#damage !== undefined || keepers.size === 0) return { replicaFaults }
-    for (const keeper of keepers) if (pass.differing.has(keeper) || pass.differing.has(OWN)) keepers.delete(keeper)
-    for (const copy of [OWN, ...keepers]) if (!pass.differing.has(copy)) this.#disputes.delete(copy)
-    await this.#askKeepers(pass, { step: 'end' })
-    if (pass.differing.size === 0) for (const keeper of keepers) this.#proven.add(keeper)
+    if (this.#damage !== undefined || replicas.size === 0) return { replicaFaults }
+    for (const replica of replicas) if (pass.differing.has(replica) || pass.differing.has(OWN)) replicas.delete(replica)
+    for (const copy of [OWN, ...replicas]) if (!pass.differing.has(copy)) this.#disputes.delete(copy)
+    await this.#askReplicas(pass, { step: 'end' })
+    if (pass.differing.size === 0) for (const replica of replicas) this.#proven.add(replica)
     return { replicaFaults, verifiedMs: areAllIn && pass.differing.size === 0 ? Date.now() : undefined }
   }
 
   /** @throws `ERR_MACHINE_STATE` once a move has begun, which needs the disks for itself */
-  #isOver({ keepers, signal }: Pass): boolean {
+  #isOver({ replicas, signal }: Pass): boolean {
     signal.throwIfAborted()
     if (this.#parts.isMoving()) throw new DwcpError('ERR_MACHINE_STATE', 'it is being moved', { retryable: true })
-    return keepers.size === 0 || this.#damage !== undefined
+    return replicas.size === 0 || this.#damage !== undefined
   }
 
   async #compareChunk(pass: Pass, client: NbdClient, place: Place, requireLinks: () => void): Promise<void> {
@@ -219,7 +227,7 @@ export class DiskComparison {
     const writes: DiskWrite[] = []
     this.#current = { key, writes }
     using _current = disposable(() => void (this.#current?.writes === writes && (this.#current = undefined)))
-    await this.#parts.flush([...pass.keepers], pass.signal)
+    await this.#parts.flush([...pass.replicas], pass.signal)
     const answers = await this.#readAll(pass, client, { ...place, step: 'digest' })
     const digests = new Map([...answers].map(([copy, one]) => [copy, one.digest]))
     requireLinks()
@@ -233,7 +241,7 @@ export class DiskComparison {
     const hasChanged = (): boolean => (agreed.has(key) ? agreed.get(key) !== own : !passes(ownBytes))
     if (isEqual && !hasChanged()) {
       if (this.#disputes.size > 0 || agreed.has(key)) return
-      checksums.noteEqual({ place, bytes: ownBytes, writes })
+      checksums.recordEqual({ place, bytes: ownBytes, writes })
       if (writes.length === 0) agreed.set(key, own)
       return
     }
@@ -241,7 +249,7 @@ export class DiskComparison {
     // QEMU writes to its own disk first. A transaction waits for the writes that are under way, so all of them were heard of then.
     await unlessAborted(pass.signal, this.#parts.qemu.qmp.call('transaction', { actions: [] }))
     requireLinks()
-    // A keeper that has caught up since the last comparison may have got a change that nobody had found yet.
+    // A replica that has caught up since the last comparison may have got a change that nobody had found yet.
     if (isEqual && hasChanged()) this.#dispute(pass, OWN, place)
     for (const bytes of contents.values())
       for (const { lengthBytes, offsetBytes } of writes) {
@@ -276,7 +284,7 @@ export class DiskComparison {
   }
 
   async #readContents(pass: Pass, client: NbdClient, { disk, lengthBytes, offsetBytes }: Place): Promise<ReadonlyMap<string, Buffer>> {
-    const contents = new Map([OWN, ...pass.keepers].map((copy) => [copy, Buffer.alloc(lengthBytes)]))
+    const contents = new Map([OWN, ...pass.replicas].map((copy) => [copy, Buffer.alloc(lengthBytes)]))
     for (let at = 0; at < lengthBytes; at += PIECE_BYTES) {
       const piece = { disk, offsetBytes: offsetBytes + at, lengthBytes: Math.min(PIECE_BYTES, lengthBytes - at) }
       const answers = await this.#readAll(pass, client, { ...piece, step: 'bytes' })
@@ -293,27 +301,27 @@ export class DiskComparison {
 
   /** The answers of all copies that have no fault. */
   async #readAll(pass: Pass, client: NbdClient, reading: Reading): Promise<ReadonlyMap<string, CheckAnswer>> {
-    const [own, others] = await Promise.all([readDisk(client, reading, this.#parts.files), this.#askKeepers(pass, reading)])
+    const [own, others] = await Promise.all([readDisk(client, reading, this.#parts.files), this.#askReplicas(pass, reading)])
     this.#damage ??= own.fault
     return own.fault === undefined ? others.set(OWN, own) : others
   }
 
-  async #askKeepers(pass: Pass, question: CheckQuestion): Promise<Map<string, CheckAnswer>> {
+  async #askReplicas(pass: Pass, question: CheckQuestion): Promise<Map<string, CheckAnswer>> {
     const answers = new Map<string, CheckAnswer>()
-    const ask = async (keeper: string): Promise<void> => {
-      const answer = await this.#parts.ask(keeper, question, pass.signal)
-      if (answer.fault === undefined) answers.set(keeper, answer)
-      else await this.#condemn(pass, keeper, answer.fault)
+    const ask = async (replica: string): Promise<void> => {
+      const answer = await this.#parts.ask(replica, question, pass.signal)
+      if (answer.fault === undefined) answers.set(replica, answer)
+      else await this.#condemn(pass, replica, answer.fault)
     }
-    await Promise.all([...pass.keepers].map(ask))
+    await Promise.all([...pass.replicas].map(ask))
     return answers
   }
 
   async #condemn(pass: Pass, copy: string, fault: string): Promise<void> {
     if (copy === OWN) return void (this.#damage ??= fault)
-    pass.keepers.delete(copy)
+    pass.replicas.delete(copy)
     pass.faults.set(copy, fault)
-    // The keeper must know it first. Otherwise it could take over, or come back with the same copy.
+    // The replica must know it first. Otherwise it could take over, or come back with the same copy.
     await this.#parts.ask(copy, { step: 'end', fault }, pass.signal).finally(() => this.#parts.refuse(copy, fault))
     this.#disputes.delete(copy)
   }

@@ -11,7 +11,7 @@ export interface ReplicaDisks {
   isCurrent(links: string): Promise<boolean>
   /** Puts all writes so far into the files. */
   settle(): Promise<void>
-  /** Does the same once the copy has each write of the guest that has stopped in the move with the digest `state`. */
+  /** Does the same as `settle`, once the copy has each write of the guest that has stopped in the move with the digest `state`. */
   finish(state: string, signal: AbortSignal): Promise<void>
   /** Resolves when only the machine's QEMU has the files open. */
   close(): Promise<void>

@@ -17,7 +17,7 @@ import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
 import { BLOCK_HASH_BYTES, BLOCKS_AT_ONCE, type BlockHashes, type BlocksQuestion, dataRangesOf, readRange } from './disk-blocks.js'
 
-/** Begins the names of the bitmaps and exports with which a keeper catches up. */
+/** Begins the names of the bitmaps and exports with which a replica catches up. */
 export const CATCH_UP_PREFIX = 'dwcp-catch-up-'
 
 /** Pages that a pipe is to read and send before the next read begins. */
@@ -34,22 +34,22 @@ export interface MissingParts {
   readonly qemu: QemuProcess
   readonly files: MachineFiles
   readonly disks: readonly DiskStatus[]
-  /** A bitmap that has all places in which the keeper's copy may differ. Without one, the copies are compared. */
+  /** A bitmap that has all places in which the replica's copy may differ. Without one, the copies are compared. */
   readonly since: string | undefined
   readonly askHashes: (question: BlocksQuestion) => Promise<BlockHashes>
-  /** Gives the pipe to the keeper, if there can be one. */
+  /** Gives the pipe to the replica, if there can be one. */
   readonly pipe: () => Promise<PeerPipe | undefined>
   readonly signal: AbortSignal
 }
 
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
-/** A keeper's QEMU takes less than 2 GiB in one request. */
+/** A replica's QEMU takes less than 2 GiB in one request. */
 const MAX_ZEROS_BYTES = 1 << 30
 /** The guest's writes are held while a pipe reads, so it gets only 8 MiB at a time. */
 const PIPED_PAGES = 2048
 
 /**
- * Reads from a running guest's disks what a keeper lacks, and yields the result of each read before it begins the next. The result mixes
+ * Reads from a running guest's disks what a replica lacks, and yields the result of each read before it begins the next. The result mixes
  * moments. It becomes one moment if all writes of the guest from before the first read on are put between and after the reads.
  */
 export async function* missingWrites(parts: MissingParts): Reads {
@@ -102,7 +102,7 @@ async function* compared(
     )
     const differing = async (range: DiskRange): Promise<readonly DiskWrite[]> => {
       const bytes = await readRange(client, range)
-      await Hints.of(files, disk).noteBytes(range.offsetBytes, bytes)
+      await Hints.of(files, disk).recordBytes(range.offsetBytes, bytes)
       return blocksOf(disk, range, bytes).flatMap((block) => {
         const their = theirs.get(block.offsetBytes)
         theirs.delete(block.offsetBytes)

@@ -12,7 +12,7 @@ interface FeedParts {
   readonly disk: StateDisk
   /** The newest index of the owner. */
   readonly index: () => number
-  /** Encodes the position of a batch, if the keeper may claim one. */
+  /** Encodes the position of a batch, if the replica may claim one. */
   readonly position: (index: number) => Uint8Array | undefined
   readonly onSynced: (mark: string | undefined) => void
   readonly onError: (error: unknown) => void
@@ -24,11 +24,11 @@ const MAX_UNDER_WAY = 8
 /** Writes that no answer waits for are gathered up to this length, or until the next `hurry`. */
 const GATHERED_BYTES = 512 << 10
 
-/** The changes that one keeper has yet to sync. */
+/** The changes that one replica has yet to sync. */
 export class ReplicaFeed {
-  /** The keeper has all changes up to this index, and has followed this owner after it was drawn. */
+  /** The replica has all changes up to this index, and has still followed this owner after that index was assigned. */
   syncedIndex = -1
-  /** The position that the keeper's copy has in this epoch. A batch without changes leaves it as it is. */
+  /** The position that the replica's copy has in this epoch. A batch without changes leaves it as it is. */
   storedIndex = -1
   unsyncedBytes = 0
   readonly #parts: FeedParts
@@ -56,14 +56,14 @@ export class ReplicaFeed {
     this.#send()
   }
 
-  /** Takes all waiting changes, for the stream with which the keeper catches up. */
+  /** Takes all waiting changes, for the stream with which the replica catches up. */
   drain(): readonly Uint8Array[] {
     this.unsyncedBytes -= this.#queuedBytes
     this.#queuedBytes = 0
     return this.#queue.splice(0).map(({ bytes }) => bytes)
   }
 
-  /** Call this when the keeper has caught up. @param caughtUpIndex - The position that its catch-up has carried, if any. */
+  /** Call this when the replica has caught up. @param caughtUpIndex - The position that its catch-up has carried, if any. */
   start(caughtUpIndex?: number): void {
     this.#isStarted = true
     if (caughtUpIndex !== undefined) {
@@ -95,7 +95,7 @@ export class ReplicaFeed {
       lengthBytes += this.#queue[count++]?.bytes.length ?? 0
     const batch = this.#queue.splice(0, count)
     const index = (this.#queue[0]?.index ?? this.#parts.index() + 1) - 1
-    // A batch without changes costs the keeper no sync.
+    // A batch without changes costs the replica no sync.
     const position = count > 0 || (this.#sequence === 0 && this.storedIndex < 0) ? this.#parts.position(index) : undefined
     const data = Buffer.concat([...batch.map(({ bytes }) => bytes), ...(position ? [position] : [])])
     this.#queuedBytes -= lengthBytes

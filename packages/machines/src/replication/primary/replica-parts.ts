@@ -10,7 +10,7 @@ export interface ReplicaParts {
   readonly files: MachineFiles
   readonly qemu: QemuProcess
   readonly finished: Promise<HostedEnd>
-  /** What the definition of a keeper must agree with. */
+  /** What the definition of a replica must agree with. */
   readonly requirements: () => Promise<Readonly<Record<string, string>>>
   readonly isMoving: () => boolean
   readonly hold?: Hold

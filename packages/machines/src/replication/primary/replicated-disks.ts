@@ -24,35 +24,35 @@ import { BlockHashesSchema } from './disk-blocks.js'
 import { CheckAnswerSchema } from './disk-check.js'
 import { DiskComparison } from './disk-comparison.js'
 import { linkName } from './linked-disks.js'
-import { KeeperMarks, newMark } from './marks.js'
+import { newMark, ReplicaMarks } from './marks.js'
 import { ReplicaFeed } from './replica-feed.js'
 import type { ReplicaParts } from './replica-parts.js'
 import { startTap, type Tap } from './start-tap.js'
 
-/** Sends a question to the store of a keeper. It has the token of that keeper's catch-up. */
-type AskKeeper = (node: string, question: object, signal: AbortSignal) => Promise<unknown>
+/** Sends a question to the store of a replica. It has the token of that replica's catch-up. */
+type AskReplica = (node: string, question: object, signal: AbortSignal) => Promise<unknown>
 
 interface Link {
   readonly feed: ReplicaFeed
   readonly ending: LinkedAbort
   readonly tap: AbortSignal
   readonly token: string
-  /** Tells the keeper that the guest has ended, if it has missed no write. */
+  /** Tells the replica that the guest has ended, if it has missed no write. */
   readonly seal: () => void
 }
 
-/** The guest's writes wait while a keeper lacks more than this. */
+/** The guest's writes wait while a replica lacks more than this. */
 const WINDOW_BYTES = 16 << 20
 const TICK_MS = 250
-/** How often a new mark is set while the guest writes. A keeper that comes back gets what was written since its last one. */
+/** How often a new mark is set while the guest writes. A replica that comes back gets what was written since its last one. */
 const MARK_TICKS = 20
-/** How long the last writes of a machine that ends may take to reach its keepers. */
+/** How long the last writes of a machine that ends may take to reach its replicas. */
 const LAST_WRITES_MS = 2_000
-/** How long a move, or a comparison that was ordered, waits for a keeper that is catching up. */
+/** How long a move, or a comparison that an operator has asked for, waits for a replica that is catching up. */
 const CATCH_UP_MS = 5_000
 const TELL_MS = 30_000
 
-/** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all keepers have them. */
+/** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all replicas have them. */
 export class ReplicatedDisks implements PrimaryReplica {
   readonly id: string
   readonly settings: DurableSettings
@@ -68,10 +68,10 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly #catchUps = new CatchUps()
   readonly #feeds = new Map<string, Link>()
   readonly #gate = new Gate(() => this.#changed.notify())
-  /** The keepers that the gate waits for, each with the token of its last demand. */
+  /** The replicas that the gate waits for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
-  readonly #marks = new KeeperMarks()
-  #lead: { readonly epoch: number; readonly ask: AskKeeper } | undefined
+  readonly #marks = new ReplicaMarks()
+  #lead: { readonly epoch: number; readonly ask: AskReplica } | undefined
   #tap: Tap | undefined
   /** Counts the writes, the frames and the records of this epoch. */
   #index = 0
@@ -92,7 +92,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     this.comparison = new DiskComparison({
       ...parts,
       definition: this.#definition,
-      keepers: () =>
+      replicas: () =>
         new Map([...this.#feeds].flatMap(([name, { ending, feed, tap }]) => (feed.isStarted ? [[name, [ending.signal, tap]]] : []))),
       caughtUp: (signal) => this.#caughtUp(signal),
       ask: async (name, question, signal) =>
@@ -102,7 +102,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     })
   }
 
-  /** @throws `ERR_MACHINE_STATE`, which is retryable, until this process has given the machine to its keepers */
+  /** @throws `ERR_MACHINE_STATE`, which is retryable, until this process has given the machine to its replicas */
   async requireMovable(): Promise<void> {
     if (!this.#gate.isOpen)
       throw new DwcpError('ERR_MACHINE_STATE', `${this.id} is recovering: try again when it runs`, { retryable: true })
@@ -111,7 +111,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     await this.comparison.requireTrusted()
   }
 
-  /** Ends QEMU, so that a keeper boots the machine. From the call on nothing passes the gate, and no record of these disks is written. */
+  /** Ends QEMU, so that a replica boots the machine. From the call on nothing passes the gate, and no record of these disks is written. */
   async abandon(markDamaged: () => Promise<void>): Promise<void> {
     this.#isAbandoned = true
     this.shut()
@@ -123,7 +123,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   /** Makes these disks this node's copy in an epoch. A second call does nothing. */
-  async begin(epoch: number, ask: AskKeeper): Promise<void> {
+  async begin(epoch: number, ask: AskReplica): Promise<void> {
     if (this.#lead !== undefined) return
     this.#lead = { epoch, ask }
     await Promise.all([this.#store(), this.comparison.begin()])
@@ -137,7 +137,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   /**
-   * Resolves when all keepers have the writes so far, and have followed this owner since the call. A former owner therefore cannot even
+   * Resolves when all replicas have the writes so far, and have followed this owner since the call. A previous owner therefore cannot even
    * answer a read. Undefined if there is nothing to wait for.
    */
   readonly gate = (): Promise<void> | undefined => {
@@ -151,17 +151,17 @@ export class ReplicatedDisks implements PrimaryReplica {
     return { life: '', index: this.#gate.isOpen ? Math.min(this.#storedIndex, ...kept) : -1 }
   }
 
-  /** Names the links of the keepers that have caught up, so that a target can tell whether its copy is current. */
+  /** Names the links of the replicas that have caught up, so that a target can tell whether its copy is current. */
   get links(): string {
     return [...this.#feeds.values()].flatMap(({ feed, token }) => (feed.isStarted ? [linkName(token)] : [])).join(' ')
   }
 
-  /** Aborts when a keeper may have missed a write. */
+  /** Aborts when a replica may have missed a write. */
   linkTo(name: string): AbortSignal {
     return this.#feeds.get(name)?.ending.signal ?? AbortSignal.abort(this.#error('its link has ended'))
   }
 
-  /** Whether a keeper lacks so much that the guest's writes wait for it, or are about to. */
+  /** Whether a replica lacks so much that the guest's writes wait for it, or are about to. */
   get isThrottling(): boolean {
     return this.#unsyncedBytes() > WINDOW_BYTES / 2
   }
@@ -173,7 +173,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   requireDisk(name: string): void {
     this.#required.set(name, {})
     this.#gate.require(name)
-    // The tap is then ready when the keeper has answered.
+    // The tap is then ready when the replica has answered.
     if (this.hasArrived) this.#tapped()
   }
 
@@ -182,7 +182,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     const tap = this.#tapped()
     const ending = new LinkedAbort(this.#closing.signal)
     let lastIndex = Number.POSITIVE_INFINITY
-    // Until it has the writes that were answered without it, a keeper must not look newer than these disks.
+    // Until it has the writes that were answered without it, a replica must not seem newer than these disks.
     let requiredIndex = Number.POSITIVE_INFINITY
     const feed: ReplicaFeed = new ReplicaFeed({
       disk,
@@ -202,7 +202,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     }
     const link = { feed, ending, tap: tap.signal, token: randomUUID(), seal }
     this.#feeds.set(name, link)
-    // The keeper still gets the writes up to the end of the tap, which are the last ones if the guest has ended.
+    // The replica still gets the writes up to the end of the tap, which are the last ones if the guest has ended.
     const tapEnd = onAbort(tap.signal, () => {
       lastIndex = this.#index
       const runsOn = this.probe().then(() => (hasMissedWrites = true))
@@ -220,7 +220,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       const mark = this.#mark
       using reading = new LinkedAbort(ending.signal, tap.signal)
       let caughtUpIndex: number | undefined
-      // No answer can get ahead of a keeper that is required already, so the receipt of its catch-up counts as a sync.
+      // No answer can get ahead of a replica that is required already, so the receipt of its catch-up counts as a sync.
       const position = (): LogPosition | undefined => {
         if (!this.#required.has(name)) return undefined
         this.requireDisk(name)
@@ -243,7 +243,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     }
   }
 
-  /** Answers go on without the keeper only when these disks are known to be ahead of its copy, which may be compared with them later. */
+  /** Answers go on without the replica only when these disks are known to be ahead of its copy, which may be compared with them later. */
   removeDisk(name: string): void {
     this.#feeds.get(name)?.ending.abort(this.#error('its copy is not needed'))
     const demand = this.#required.get(name)
@@ -263,12 +263,15 @@ export class ReplicatedDisks implements PrimaryReplica {
     if (demand !== undefined) drop().catch(() => undefined)
   }
 
-  /** Tells each keeper of a change in the lineage. One whose link ends, or that refuses for too long, gets all of it with its next catch-up. */
+  /**
+   * Tells each replica of a change in the lineage. One whose link ends, or that refuses for too long, gets all of it with its next
+   * catch-up.
+   */
   async tell(question: object, signal: AbortSignal): Promise<void> {
     const tellOne = async ([name, { ending, token }]: [string, Link]): Promise<void> => {
       using over = new LinkedAbort(signal, ending.signal)
       using _limit = systemClock.after(TELL_MS, () => ending.abort(this.#error('it does not take a change')))
-      // A keeper refuses it until it has read the head of its catch-up, as just after a move.
+      // A replica refuses it until it has read the head of its catch-up, as just after a move.
       while (!ending.signal.aborted && !(await this.#ask(name, { ...question, token }, over.signal).then(Boolean, () => false)))
         await sleep(systemClock, TICK_MS, signal)
     }
@@ -279,7 +282,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     this.#gate.hold(isHeld)
   }
 
-  /** Gives the keepers the mark from which the target of a move goes on, behind the last writes of the guest, which has stopped. */
+  /** Gives the replicas the mark from which the target of a move goes on, behind the last writes of the guest, which has stopped. */
   handOver(digest: string): void {
     this.comparison.handOver(this.#tap?.signal)
     this.#isHandingOver = true
@@ -288,7 +291,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     this.#tellMark(digest)
   }
 
-  /** Lets the guest's writes go on without the keepers, so that QEMU can end. Nothing passes the gate any more. */
+  /** Lets the guest's writes go on without the replicas, so that QEMU can end. Nothing passes the gate any more. */
   shut(): void {
     this.#isShut = true
     this.#gate.shut()
@@ -306,7 +309,10 @@ export class ReplicatedDisks implements PrimaryReplica {
     await (leftAs === undefined ? this.#stores.idle() : this.#store(leftAs).catch(() => undefined))
   }
 
-  /** A keeper whose link fails is dropped. So the end of the machine must be known first, or it would cost the copies that boot it again. */
+  /**
+   * Resolves at once while QEMU lives, and otherwise when the machine's end is known. A replica whose link fails is dropped, so without
+   * this wait the end would cost the copies that boot the machine again.
+   */
   async probe(): Promise<void> {
     const isAlive = await this.#parts.qemu.qmp.status().then(
       () => !this.#isShut,
@@ -332,9 +338,10 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   /**
-   * The position is ahead of each that a keeper has, since a keeper that is level could be taken for a copy with all answers.
+   * Writes the record of this node's copy. Its position is ahead of each replica's, since a replica that is level could be taken for a copy
+   * with all answers.
    *
-   * @param onDrawn - Called when the index is drawn, before any disk has it.
+   * @param onDrawn - Called when the index is assigned, before any disk has it.
    */
   #store(mark?: string, onDrawn?: () => void): Promise<void> {
     return this.#stores.run(async () => {
@@ -348,21 +355,21 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   /**
    * Lets the record of this node's copy follow the guest, so that an older snapshot of the copy can be told. A snapshot with this record
-   * may lack writes that the guest has yet to sync, so the keepers get a change that puts them ahead before the next frame goes out.
+   * may lack writes that the guest has yet to sync, so the replicas get a change that puts them ahead before the next frame goes out.
    */
   #storeProgress(): void {
     const hasChanged = this.#tap === undefined ? this.#index > this.#storedIndex : this.#hasWritten
-    const putKeepersAhead = (): void => void (this.#mark !== '' && this.#push({ kind: 'mark', mark: this.#mark }))
+    const putReplicasAhead = (): void => void (this.#mark !== '' && this.#push({ kind: 'mark', mark: this.#mark }))
     // Best effort: the disk may be full, and the next tick tries again.
-    if (hasChanged) this.#store(undefined, putKeepersAhead).catch(() => undefined)
+    if (hasChanged) this.#store(undefined, putReplicasAhead).catch(() => undefined)
   }
 
-  /** QEMU copies the writes from the first keeper on. If that fails, all keepers catch up again. */
+  /** Returns the tap, through which QEMU copies the writes from the first replica on. If it fails, all replicas catch up again. */
   #tapped(): Tap {
     if (this.#tap !== undefined && !this.#tap.signal.aborted) return this.#tap
     this.comparison.forgetChecksums()
     this.#tap = startTap(this.#parts, {
-      former: this.#tap,
+      previous: this.#tap,
       isAfterMove: this.hasArrived && this.#tap === undefined,
       closing: this.#closing.signal,
       onWrite: (write, signal) => this.#onWrite(write, signal),
@@ -373,7 +380,7 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   #onWrite(write: DiskWrite, signal: AbortSignal): Promise<void> | undefined {
     this.#hasWritten = true
-    this.comparison.noteWrite(write)
+    this.comparison.recordWrite(write)
     this.#push({ kind: 'write', ...write })
     const isFull = (): boolean => this.#gate.isOpen && this.#unsyncedBytes() > WINDOW_BYTES
     const wait = async (): Promise<void> => {
@@ -425,7 +432,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     if (ticks % MARK_TICKS !== 0 || !this.#gate.isOpen || this.isThrottling) return
     this.#storeProgress()
     if (!this.#hasWritten) return
-    // Best effort: an older mark only makes a keeper fetch more.
+    // Best effort: an older mark only makes a replica fetch more.
     this.#setMark()
       .then(() => this.#pruneMarks())
       .catch(() => undefined)

@@ -6,7 +6,7 @@ import { CATCH_UP_PREFIX } from './missing-writes.js'
 import type { ReplicaParts } from './replica-parts.js'
 import { tapWrites } from './write-tap.js'
 
-/** One attempt to hear of all writes of a guest. */
+/** One attempt to intercept all writes of a guest. */
 export interface Tap {
   /** Aborts when a write may go unheard. */
   readonly signal: AbortSignal
@@ -17,7 +17,7 @@ export interface Tap {
 }
 
 interface TapOptions {
-  readonly former: Tap | undefined
+  readonly previous: Tap | undefined
   /** Whether the first answers of a guest that has just arrived wait for this tap. */
   readonly isAfterMove: boolean
   readonly closing: AbortSignal
@@ -29,12 +29,12 @@ interface TapOptions {
 const TRIMS_AFTER_MS = 1_000
 
 export function startTap({ hold, isMoving, qemu, record: { definition } }: ReplicaParts, options: TapOptions): Tap {
-  const { closing, former, isAfterMove, onWrite, setMark } = options
+  const { closing, previous, isAfterMove, onWrite, setMark } = options
   const ending = new LinkedAbort(closing)
   const { signal } = ending
   const start = async (): Promise<() => Promise<void>> => {
-    await former?.settled
-    if (former === undefined && !isAfterMove) {
+    await previous?.settled
+    if (previous === undefined && !isAfterMove) {
       // An earlier process of this node may have left these.
       const left = [...((await readDisks(qemu.qmp, definition))[0]?.writtenBytes.keys() ?? [])]
       const ofCatchUps = left.filter((name) => name.startsWith(CATCH_UP_PREFIX))

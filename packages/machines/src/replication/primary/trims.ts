@@ -11,19 +11,19 @@ import { diskNode, type QemuProcess } from '../../qemu/qemu-process.js'
 import type { Qmp } from '../../qemu/qmp.js'
 import { type DiskRange, hasData } from '../../qemu/stream/nbd-client.js'
 
-/** Does some work while the guest stands still, and no order, backup or move lets it run. @returns false if that is not possible now */
+/** Does some work while the guest stands still, and no command, backup or move lets it run. @returns false if that is not possible now */
 export type Hold = (work: () => Promise<void>) => Promise<boolean>
 
-/** A part of a sector would leave the rest of it to be guessed. */
+/** The granularity of the bitmaps. With a coarser one, the remainder of a partly trimmed unit would have to be guessed. */
 const SECTOR_BYTES = 512
-/** The bitmap of a larger disk could take more than 1 GiB of QEMU's address space. */
+/** The largest disk whose trims are followed. The bitmap of a larger one could take more than 1 GiB of QEMU's address space. */
 const MAX_DISK_BYTES = 4 * 2 ** 40
 /** What is written and trimmed within one period counts as written. Without writes, a period is longer. */
 const PERIOD_MS = 1_000
 const IDLE_PERIODS = 5
 const MAX_WRITTEN_BLOCKS = 1 << 20
 /** One stop of the guest gives back at most so much, in so many parts, and the guest then runs for a while. */
-const STOP = { bytes: 256 << 20, ranges: 64, restMs: 250 } as const
+const STOP = { bytes: 256 << 20, ranges: 64, pauseMs: 250 } as const
 const GROUP = `${OWN_PREFIX}trims`
 const Nodes = v.array(
   v.object({
@@ -57,7 +57,7 @@ class WrittenBlocks {
   }
 }
 
-/** Gives back the room that a guest trims on one disk, for as long as one tap hears of all writes to it. */
+/** Gives back the space that a guest trims on one disk, for as long as one tap hears of all writes to it. */
 export class Trims {
   readonly #qemu: QemuProcess
   readonly #index: number
@@ -65,7 +65,7 @@ export class Trims {
   readonly #hold: Hold
   readonly #signal: AbortSignal
   /** The writes since before the present bitmap was begun, and since before the one that is being worked off. */
-  #written: { readonly present: WrittenBlocks; readonly former?: WrittenBlocks } = { present: new WrittenBlocks() }
+  #written: { readonly present: WrittenBlocks; readonly previous?: WrittenBlocks } = { present: new WrittenBlocks() }
 
   /** @param signal - Must abort before a write can go unheard. */
   constructor(qemu: QemuProcess, disk: { readonly index: number; readonly sizeBytes: number }, hold: Hold, signal: AbortSignal) {
@@ -76,9 +76,9 @@ export class Trims {
     this.#signal = signal
   }
 
-  noteWrite(write: DiskRange): void {
+  recordWrite(write: DiskRange): void {
     this.#written.present.add(write)
-    this.#written.former?.add(write)
+    this.#written.previous?.add(write)
   }
 
   /** Puts the filter in place. Call this when the tap hears of each write. */
@@ -99,7 +99,7 @@ export class Trims {
       discard: 'unmap',
     })
     await qmp.call('qom-set', { path: device, property: 'drive', value: node })
-    // This ends with the tap or with QEMU. After any other failure, trimmed room only stays taken.
+    // This ends with the tap or with QEMU. After any other failure, trimmed space only stays taken.
     this.#follow().catch(() => undefined)
   }
 
@@ -119,12 +119,12 @@ export class Trims {
     for (let periods = 0; ; await sleep(PERIOD_MS, undefined, { signal: this.#signal, ref: false })) {
       if (last && this.#written.present.isEmpty && !(++periods % IDLE_PERIODS === 0 && (await hasTrims(last)))) continue
       const next = `${GROUP}-${randomUUID()}`
-      const former = this.#written.present
-      this.#written = { present: new WrittenBlocks(), former }
+      const previous = this.#written.present
+      this.#written = { present: new WrittenBlocks(), previous }
       // A transaction waits for the writes under way, so each that marks the new bitmap is heard after this.
       const change = [...actions('add', { name: next, granularity: SECTOR_BYTES }), ...(last ? actions('disable', { name: last }) : [])]
       await qmp.call('transaction', { actions: change })
-      if (last && (await hasTrims(last))) await this.#giveBack(await this.#marked(last, former), former)
+      if (last && (await hasTrims(last))) await this.#giveBack(await this.#marked(last, previous), previous)
       for (const node of last ? nodes : []) await qmp.call('block-dirty-bitmap-remove', { node, name: last })
       this.#written = { present: this.#written.present }
       last = next
@@ -148,7 +148,7 @@ export class Trims {
   }
 
   async #giveBack(ranges: readonly DiskRange[], written: WrittenBlocks): Promise<void> {
-    for (let first = 0, end = 0; first < ranges.length; await sleep(STOP.restMs, undefined, { signal: this.#signal, ref: false })) {
+    for (let first = 0, end = 0; first < ranges.length; await sleep(STOP.pauseMs, undefined, { signal: this.#signal, ref: false })) {
       let bytes = 0
       for (end = first; end < Math.min(ranges.length, first + STOP.ranges) && bytes < STOP.bytes;) bytes += ranges[end++]?.lengthBytes ?? 0
       const some = ranges.slice(first, end)
@@ -156,7 +156,7 @@ export class Trims {
     }
   }
 
-  /** The zeros go to all copies as a write of the guest. The tap keeps their room on this disk, so they are written again below it. */
+  /** The zeros go to all copies as a write of the guest. The tap keeps their space on this disk, so they are written again below it. */
   async #clear(ranges: readonly DiskRange[]): Promise<void> {
     const qemu = this.#qemu
     for (const node of ranges.length > 0 ? [topNode(this.#index), diskNode(this.#index)] : []) {

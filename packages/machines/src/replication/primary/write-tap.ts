@@ -38,7 +38,7 @@ const sinkNode = (index: number): string => `dwcp-sink-${index}`
  * Resolves when `onWrite` hears of each further write, in an order that the guest could have caused. QEMU lets the guest go on writing when
  * the copy fails, so `ending` is aborted then. Aborting it ends the copy.
  *
- * @returns a function after which the room that the guest trims is given back. It never rejects.
+ * @returns a function after which the space that the guest trims is given back. It never rejects.
  */
 export async function tapWrites(
   qemu: QemuProcess,
@@ -54,7 +54,7 @@ export async function tapWrites(
   const fail = (error: unknown): void => ending.abort(error)
   const trims = disks.map(({ size }, index) => hold && new Trims(qemu, { index, sizeBytes: size }, hold, signal))
   const hear: OnWrite = (write) => {
-    trims[write.disk]?.noteWrite(write)
+    trims[write.disk]?.recordWrite(write)
     return onWrite(write)
   }
   await removeTaps(qmp, disks.length)
@@ -90,7 +90,7 @@ export async function tapWrites(
   while (!(await isReady())) await sleep(POLL_MS, undefined, { signal })
   signal.throwIfAborted()
   return async () => {
-    // Best effort: a QEMU without that filter only keeps the room of what its guest trims.
+    // Best effort: a QEMU without that filter only keeps the space of what its guest trims.
     for (const each of trims) if (!signal.aborted) await each?.begin().catch(() => undefined)
   }
 }

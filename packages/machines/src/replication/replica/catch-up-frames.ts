@@ -1,4 +1,4 @@
-// How a keeper reads the stream with which it catches up: docs/wire/durable-machines.md.
+// How a replica reads the stream with which it catches up: docs/wire/durable-machines.md.
 
 import { Count, readFrames } from '@dwcp/base/moves'
 import * as v from 'valibot'
@@ -8,7 +8,7 @@ export interface CatchUpHead {
   readonly token: string
   /** The mark on which the catch-up builds. */
   readonly since?: string | undefined
-  /** The room that the owner's disks take. */
+  /** The space that the owner's disks take. */
   readonly fileBytes: number
   readonly requires: Readonly<Record<string, string>>
 }

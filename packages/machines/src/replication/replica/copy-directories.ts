@@ -6,7 +6,7 @@ import { codeOf, syncDirectory } from '@dwcp/base'
 import type { MachineFiles } from '../../qemu/machine-files.js'
 import { removeCopyRecord } from '../primary/copy-record.js'
 
-export async function roomOf(files: MachineFiles): Promise<number> {
+export async function spaceOf(files: MachineFiles): Promise<number> {
   return (await Promise.all(files.presentDisks().map((path) => stat(path)))).reduce((sum, { blocks }) => sum + blocks * 512, 0)
 }
 

@@ -1,4 +1,4 @@
-// QEMU passes on no flush, so a keeper cannot keep the guest's order of writes by syncing where the guest did. It syncs each batch to a
+// QEMU passes on no flush, so a replica cannot keep the guest's order of writes by syncing where the guest did. It syncs each batch to a
 // journal before it changes its disks, and repeats the journal after a crash.
 import { type FileHandle, open } from 'node:fs/promises'
 import { codeOf, writeAll } from '@dwcp/base'

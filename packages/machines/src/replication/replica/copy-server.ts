@@ -1,4 +1,4 @@
-// The qemu-nbd through which a keeper writes to one disk of its copy.
+// The qemu-nbd through which a replica writes to one disk of its copy.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'

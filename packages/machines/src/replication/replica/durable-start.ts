@@ -1,4 +1,4 @@
-// What a start does beside the usual if its machine is durable, or was so.
+// The further steps of a start whose machine is durable, or was so.
 
 import { stat } from 'node:fs/promises'
 import type { WorkloadSpec } from '@dwcp/interface'
@@ -21,7 +21,7 @@ const FromCopy = v.object({ isFromCopy: v.literal(true) })
 /** The spec alone says whether the machine is durable from now on. */
 export function planDurability(launch: Launch, spec: WorkloadSpec): Launch {
   const settings = v.parse(v.optional(v.looseObject({})), spec['durable'])
-  const { durable: _former, ...definition } = launch.definition
+  const { durable: _previous, ...definition } = launch.definition
   return { ...launch, definition: settings === undefined ? definition : asDurable(definition, settings) }
 }
 
@@ -32,13 +32,17 @@ export async function prepareDurability(files: MachineFiles, definition: Machine
   for (const path of files.disksOf(definition).filter((each) => files.presentDisks().includes(each))) {
     if (!(await hasBase(path))) continue
     await requireSameBases(files, (await files.readRecord()).definition)
-    using room = new DiskRoom(`the base of ${path}, which a durable machine holds itself`, files.directory)
-    await reserveForCopy(room, { filename: path, format: 'qcow2', 'virtual-size': await sizeOfDisk(path) }, (await stat(path)).blocks * 512)
+    using space = new DiskRoom(`the base of ${path}, which a durable machine holds itself`, files.directory)
+    await reserveForCopy(
+      space,
+      { filename: path, format: 'qcow2', 'virtual-size': await sizeOfDisk(path) },
+      (await stat(path)).blocks * 512,
+    )
     await runTool('qemu-img', ['rebase', '-q', '-f', 'qcow2', '-b', '', path])
   }
 }
 
-/** @throws `ERR_MACHINE_DEFINITION` if a durable machine has a writable drive of which keepers would get no copy */
+/** @throws `ERR_MACHINE_DEFINITION` if a durable machine has a writable drive of which replicas would get no copy */
 export async function requireReplicatedDrives(qmp: Qmp, definition: MachineDefinition): Promise<void> {
   if (definition.durable === undefined) return
   const drive = (await readDrives(qmp, definition)).find(({ isReadOnly, kind }) => kind !== 'disk' && !isReadOnly)

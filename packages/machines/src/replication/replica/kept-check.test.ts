@@ -21,12 +21,12 @@ test.skipIf(problem !== undefined).each([
   await files.writeRecord({ id: 'vm', run: '', definition: { disks: [{}] } as unknown as MachineDefinition })
   await runTool('qemu-img', ['create', '-f', 'qcow2', files.disk(0), '1M'])
   await writeFile(files.disk(0), Buffer.alloc(64), { flag: 'r+' })
-  let turns = 0
+  let queue = 0
   const check = new KeptCheck({
     files: async () => files,
     open: () => undefined,
-    async inTurn(task) {
-      if (isRenamed && ++turns === 2) {
+    async serially(task) {
+      if (isRenamed && ++queue === 2) {
         await rename(files.directory, `${files.directory}.kept`)
         files = new MachineFiles(`${files.directory}.kept`)
       }

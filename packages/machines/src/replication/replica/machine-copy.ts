@@ -19,7 +19,7 @@ import type { BlockHashes, BlocksQuestion } from '../primary/disk-blocks.js'
 import { isInputOutputError } from '../primary/disk-check.js'
 import { asideOf, linkName, type ReplicaDisks } from '../primary/linked-disks.js'
 import { type CatchUpHead, catchUpFrames, parseHead } from './catch-up-frames.js'
-import { remove, replace, roomOf } from './copy-directories.js'
+import { remove, replace, spaceOf } from './copy-directories.js'
 import { beginEmptyCopy, hasLayoutOf, isAsLeft } from './copy-disks.js'
 import { KeptCheck } from './kept-check.js'
 import { JOURNAL_BYTES, OpenCopy } from './open-copy.js'
@@ -32,7 +32,7 @@ const SERVE_AFTER_MS = 1_000
  * `<directory>.kept`, so that the machine can arrive beside them. One rename turns either into the other.
  */
 export class MachineCopy implements StateDisk, ReplicaDisks {
-  /** As it was last read or written. */
+  /** The copy's record, as it was last read or written. */
   record: CopyRecord | undefined
   /** The token of the catch-up that is under way. */
   token: string | undefined
@@ -44,14 +44,14 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   /** The directory beside it, to which another owner writes. */
   readonly #aside: MachineFiles
   readonly #journal: string
-  readonly #room: DiskRoom
-  readonly #turns = new SerialQueue()
-  readonly #turnEnded = new Notifier()
+  readonly #space: DiskRoom
+  readonly #queue = new SerialQueue()
+  readonly #taskEnded = new Notifier()
   #open: OpenCopy | undefined
   #isServingSoon = false
   /** The number of the last batch since a catch-up. Undefined while another catch-up is needed. */
   #sequence: number | undefined
-  /** The room that the owner's disks took when the last catch-up began. */
+  /** The space that the owner's disks took when the last catch-up began. */
   #ownerBytes = 0
   /** The definitions that were last found to agree. Comparing them may start QEMU, so it is not repeated. */
   #agreed = ''
@@ -64,11 +64,11 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     this.#own = site.filesOf(id)
     this.#aside = asideOf(this.#own)
     this.#journal = join(this.#aside.directory, 'kept.journal')
-    this.#room = new DiskRoom(`a copy of ${id}`, this.#aside.directory, this.#own.directory)
+    this.#space = new DiskRoom(`a copy of ${id}`, this.#aside.directory, this.#own.directory)
     this.check = new KeptCheck({
       files: () => this.#files(),
       open: () => this.#open,
-      inTurn: (task) => this.#inTurn(task),
+      serially: (task) => this.#serially(task),
       markDamaged: (damage) => this.markDamaged(damage),
     })
   }
@@ -87,11 +87,11 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     return this.#sequence !== undefined && this.#open?.record.position !== undefined && !this.#open.isBroken
   }
 
-  /** A copy that has lost a disk, or cannot be read, is not whole. */
+  /** Reads the copy's record. A copy that has lost a disk, or cannot be read, is not whole and has no position. */
   read(): Promise<CopyRecord | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       // A take-over must not wait for the next check.
-      await this.#look()
+      await this.#scanFiles()
       if (this.#damage !== undefined) return this.record
       const own = await readCopyRecord(this.#own)
       if (own === undefined && existsSync(this.#journal) && this.#open === undefined) await this.#opened().catch(() => undefined)
@@ -106,7 +106,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
 
   /** Keeps the machine from booting from these disks, also after a restart. They stay until a catch-up replaces them. */
   markDamaged(damage: string): Promise<void> {
-    return this.#inTurn(() => this.#markDamaged(damage))
+    return this.#serially(() => this.#markDamaged(damage))
   }
 
   /** Compares this node's definition with the one for which the copy was made. */
@@ -130,7 +130,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
 
   append(records: readonly LogRecord[]): Promise<void> {
     const [record] = records
-    const logged = this.#inTurn(async () => {
+    const logged = this.#serially(async () => {
       if (this.#open === undefined || records.length !== 1 || record?.index !== (this.#sequence ?? Number.NaN) + 1)
         throw protocolError('a batch of writes does not follow the last one')
       if (record.data.length > MAX_BATCH_BYTES) throw protocolError('a batch of writes is too long')
@@ -138,15 +138,15 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
       if (record.data.length > 0) await this.#open.log(record.data)
     })
     // The owner does not wait for this. After a failure its next batch is refused, and the journal is repeated.
-    this.#inTurn(async () => record && this.#open?.apply(record.data)).catch(() => undefined)
+    this.#serially(async () => record && this.#open?.apply(record.data)).catch(() => undefined)
     return logged
   }
 
   async checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void> {
-    using _room = this.#room
+    using _space = this.#space
     let copy: OpenCopy | undefined
     const step = (work: (open: OpenCopy) => Promise<void>): Promise<void> =>
-      this.#inTurn(async () => {
+      this.#serially(async () => {
         signal?.throwIfAborted()
         if (copy === undefined || copy !== this.#open) throw protocolError('a catch-up has no copy to write to')
         await work(copy)
@@ -155,11 +155,11 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
       for await (const frame of catchUpFrames(bytes)) {
         const run = decodePipeRun(frame)
         if (copy !== undefined) await step((open) => (run ? open.receive(run.region, receive) : open.stage(frame)))
-        else copy = await this.#inTurn(() => this.#prepare(parseHead(frame)))
+        else copy = await this.#serially(() => this.#prepare(parseHead(frame)))
       }
       await step(async (open) => {
         // Once it is committed, the copy cannot boot until all of it fits into the disks.
-        if (open.record.position !== undefined) await this.#reserveRoom(0)
+        if (open.record.position !== undefined) await this.#reserveSpace(0)
         await open.commit()
         this.record = open.record
         this.#sequence = 0
@@ -173,43 +173,43 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   }
 
   hashes(question: BlocksQuestion): Promise<BlockHashes> {
-    return this.#inTurn(async () => this.#open?.hashes(question) ?? Promise.reject(protocolError('no catch-up is under way')))
+    return this.#serially(async () => this.#open?.hashes(question) ?? Promise.reject(protocolError('no catch-up is under way')))
   }
 
   /** Keeps the name of the definition that the machine gets at its next start. */
-  noteNext(token: string, next: string | undefined): Promise<void> {
-    return this.#turns.run(async () => {
+  recordNext(token: string, next: string | undefined): Promise<void> {
+    return this.#queue.run(async () => {
       if (token !== this.check.token) throw protocolError('this copy has not caught up with that owner')
       await amendLineage(this.#aside, { next })
     })
   }
 
   isCurrent(links: string): Promise<boolean> {
-    return this.#inTurn(async () => {
-      await this.#look()
+    return this.#serially(async () => {
+      await this.#scanFiles()
       return this.#isFollowing && links.split(' ').includes(linkName(this.check.token ?? ''))
     })
   }
 
   settle(): Promise<void> {
-    return this.#inTurn(async () => (await this.#followed()).settleIfNeeded())
+    return this.#serially(async () => (await this.#followed()).settleIfNeeded())
   }
 
   async finish(state: string, signal: AbortSignal): Promise<void> {
     // The mark travels beside the last chunk of the move.
-    while (this.#isFollowing && this.#open?.record.mark !== state) await unlessAborted(signal, this.#turnEnded.wait())
-    await this.#inTurn(async () => {
+    while (this.#isFollowing && this.#open?.record.mark !== state) await unlessAborted(signal, this.#taskEnded.wait())
+    await this.#serially(async () => {
       const open = await this.#followed(state)
-      // The guest may write to these files next, and no bitmap of its former QEMU would have that.
+      // The guest may write to these files next, and no bitmap of its previous QEMU would have that.
       open.record = { ...open.record, mark: undefined }
       await open.settle()
     })
-    void this.#turns.run(async () => this.#open?.stopServers())
+    void this.#queue.run(async () => this.#open?.stopServers())
   }
 
   /** Deletes the copy that was kept for another owner, since the machine's directory has newer disks. */
   dropAside(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       await this.#close()
       await remove(this.#aside)
       this.#damage = undefined
@@ -218,7 +218,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
 
   /** Puts the copy into the machine's directory. @returns its lineage */
   bringBack(): Promise<Lineage | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       if ((await readCopyRecord(this.#own)) === undefined) {
         await (await this.#opened()).settle()
         await this.#close()
@@ -235,12 +235,12 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   }
 
   setAside(): Promise<void> {
-    return this.#inTurn(() => this.#setAside())
+    return this.#serially(() => this.#setAside())
   }
 
   retire(isOwner: boolean): Promise<void> {
-    return this.#inTurn(async () => {
-      using _room = this.#room
+    return this.#serially(async () => {
+      using _space = this.#space
       const hasRunHere = (await readCopyRecord(this.#own)) !== undefined
       if (hasRunHere) {
         if (!isOwner && (await this.#own.readMark()) === undefined) await this.#own.markAsCopy(undefined)
@@ -252,7 +252,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
         const mark = (await this.#settled())?.record.mark
         await this.#close()
         using _claim = this.#site.claim(this.#id)
-        // A restore may have put its disks there since the first look. The next try then leaves them alone.
+        // A restore may have put its disks there since the first check. The next try then leaves them alone.
         await inspectOldCopy(this.#own, this.#id, undefined)
         await this.#aside.markAsCopy(mark)
         await rm(this.#journal, { force: true })
@@ -268,17 +268,17 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   }
 
   close(): Promise<void> {
-    return this.#turns.run(() => this.#close())
+    return this.#queue.run(() => this.#close())
   }
 
-  async #look(): Promise<void> {
-    const found = await this.#open?.watch.look()
+  async #scanFiles(): Promise<void> {
+    const found = await this.#open?.watch.scan()
     if (found !== undefined) await this.#markDamaged(found.fault)
   }
 
   /** The copy, if it follows its owner. Changes come in their order, so one with the mark `state` has each write before that. */
   async #followed(state?: string): Promise<OpenCopy> {
-    await this.#look()
+    await this.#scanFiles()
     const open = this.#open
     if (open !== undefined && this.#isFollowing && (state === undefined || open.record.mark === state)) return open
     throw machineError('ERR_MACHINE_DISKS', `the replica of ${this.#id} on its target ${this.#damage ? 'is bad' : 'has fallen behind'}`)
@@ -303,7 +303,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
       this.#damage = undefined
     }
     this.#ownerBytes = fileBytes
-    await this.#reserveRoom(JOURNAL_BYTES)
+    await this.#reserveSpace(JOURNAL_BYTES)
     await this.#takeOldCopy({ id, settings }, arriving, requires['run'])
     const stored = await readCopyRecord(aside)
     if (stored?.position && this.#open === undefined && (await isAsLeft(aside, since))) await this.#opened(true)
@@ -336,7 +336,8 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     if (!this.#own.hasDisks || (await readCopyRecord(this.#aside))?.position !== undefined) return
     using _claim = this.#site.claim(this.#id)
     const [mark, old] = await Promise.all([this.#own.readMark(), readLineage(this.#own)])
-    // A crash can leave the outcome of a move unmarked. The same disks now come from their owner, so they went on there.
+    // A crash can keep the outcome of a move out of the marker file. The same disks now come from their owner, so the machine has gone on
+    // there.
     await inspectOldCopy(this.#own, this.#id, old?.identity === identity && old.generation <= generation ? mark?.run : run)
     if (old !== undefined && old.identity !== identity && replaces.includes(old.identity))
       throw machineError(
@@ -357,10 +358,10 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     )
   }
 
-  /** A copy that filled the disk would stop this node's part in the group. @throws `ERR_MACHINE_NO_ROOM` */
-  async #reserveRoom(spareBytes: number): Promise<void> {
-    const [aside, own] = await Promise.all([roomOf(this.#aside), roomOf(this.#own)])
-    await this.#room.reserve(Math.max(0, this.#ownerBytes - Math.max(aside, own)) + spareBytes)
+  /** Reserves the space of the copy, since a full disk would stop this node's part in the group. @throws `ERR_MACHINE_NO_ROOM` */
+  async #reserveSpace(spareBytes: number): Promise<void> {
+    const [aside, own] = await Promise.all([spaceOf(this.#aside), spaceOf(this.#own)])
+    await this.#space.reserve(Math.max(0, this.#ownerBytes - Math.max(aside, own)) + spareBytes)
   }
 
   /** The copy with an empty journal. Undefined if it is damaged. @throws `ERR_MACHINE_NO_ROOM`, since a full disk damages nothing */
@@ -371,7 +372,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
       return copy
     } catch (error) {
       await this.#closeAfter(error)
-      await this.#reserveRoom(JOURNAL_BYTES)
+      await this.#reserveSpace(JOURNAL_BYTES)
       return undefined
     }
   }
@@ -407,18 +408,18 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     // A journal that is repeated would give the record a position again.
     const damage = this.#damage ?? record.damage
     if (damage !== undefined) throw machineError('ERR_MACHINE_DISKS', `the copy of ${this.#id} on this node is bad: ${damage}`)
-    this.#open = await OpenCopy.open(this.#aside, record, (write) => this.check.noteWrite(write, this.#isFollowing), isKnownSound)
+    this.#open = await OpenCopy.open(this.#aside, record, (write) => this.check.recordWrite(write, this.#isFollowing), isKnownSound)
     return this.#open
   }
 
-  /** The servers start outside of a turn, so that no acknowledgement waits for them. */
+  /** The servers start outside of the queue, so that no acknowledgement waits for them. */
   async #serveSoon(): Promise<void> {
     this.#isServingSoon = true
     await sleep(SERVE_AFTER_MS, undefined, { ref: false })
     const open = this.#open
     await open?.startServers().catch(() => undefined)
     // After a failure the owner's next batch is refused, and the journal is repeated.
-    await this.#inTurn(async () => open?.hasBacklog && open === this.#open && open.serve()).catch(() => undefined)
+    await this.#serially(async () => open?.hasBacklog && open === this.#open && open.serve()).catch(() => undefined)
     this.#isServingSoon = false
   }
 
@@ -436,11 +437,11 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     return isInputOutputError(error) ? this.#markDamaged(messageOf(error)) : this.#close()
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serially<T>(work: () => Promise<T>): Promise<T> {
     const end = (): void => {
       if (this.#open?.hasBacklog && !this.#isServingSoon) void this.#serveSoon()
-      this.#turnEnded.notify()
+      this.#taskEnded.notify()
     }
-    return this.#turns.run(() => work().catch((error: unknown) => this.#closeAfter(error).then(() => Promise.reject(error)))).finally(end)
+    return this.#queue.run(() => work().catch((error: unknown) => this.#closeAfter(error).then(() => Promise.reject(error)))).finally(end)
   }
 }

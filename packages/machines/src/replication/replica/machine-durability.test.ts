@@ -15,7 +15,7 @@ test('the hints that a node has noted are written before it has closed', async (
   const parts = { clock: systemClock, transport: createMemoryNetwork().transport('a'), createGate: () => expect.unreachable() }
   const copies = await machineDurability(site, () => expect.unreachable()).open(parts)
   const hints = Hints.of(site.filesOf('vm'), 0)
-  await hints.noteBytes(0, Buffer.alloc(4096, 1))
+  await hints.recordBytes(0, Buffer.alloc(4096, 1))
   await copies[Symbol.asyncDispose]()
   expect(existsSync(hints.path)).toBe(true)
 })

@@ -67,7 +67,7 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     async answer(_from, question) {
       const { next, step, token, workload } = v.parse(Question, question)
       if (step === 'next')
-        return (copies.get(workload) ?? new MachineCopy(site, workload)).noteNext(token, next ?? undefined).then(() => ({}))
+        return (copies.get(workload) ?? new MachineCopy(site, workload)).recordNext(token, next ?? undefined).then(() => ({}))
       if (step !== undefined) {
         const asked = v.parse(CheckQuestionSchema, question)
         const copy = copies.get(workload) ?? new MachineCopy(site, workload)
@@ -85,12 +85,12 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     const copy = copyOf(id)
     const { token } = copy.check
     copy.check.reset()
-    // The keepers of a machine that has arrived are chosen by its settings while this is under way.
+    // The replicas of a machine that has arrived are chosen by its settings while this is under way.
     if (replica.hasArrived) copy.record ??= { id, settings: replica.settings }
     await replica.begin(epoch, (node, question, signal) =>
       requests.request(node, withoutUndefined({ ...question, workload: id }), { timeoutMs: ANSWER_TIMEOUT_MS, signal }),
     )
-    // Disks with neither a mark nor a record would pass for the machine's newest after a crash, although a keeper has gone on.
+    // Disks with neither a marker file nor a copy record would pass for the machine's newest after a crash, although a replica has gone on.
     if (replica.hasArrived) await site.filesOf(id).removeMark()
     primaries.set(id, replica)
     void replica.finished.then(({ kind }) => {

@@ -23,7 +23,7 @@ import { connectIn, dial, isAlive, type ServedDisk, serveDisk, socketOf } from '
 export const JOURNAL_BYTES: number = 32 << 20
 
 /**
- * A keeper's disks while it writes to them. Wait for each call before the next, and close it after any failure.
+ * A replica's disks while it writes to them. Wait for each call before the next, and close it after any failure.
  *
  * A batch is safe once it is in the journal. So around a move, whose pause must not wait for a qemu-nbd to start or end, the disks are
  * not served, and writes wait in a backlog until `serve`.
@@ -41,7 +41,7 @@ export class OpenCopy {
   /** The connections of comparisons, by disk. */
   readonly #readers = new Map<number, NbdClient>()
   readonly #reads = new SerialQueue()
-  /** The disks whose image has nothing further to give. */
+  /** The disks whose seed image has nothing further to give. */
   readonly #filled = new Set<number>()
   /** The writes that only the journal has. It is present while the disks are not served. */
   #backlog: DiskWrite[] | undefined = []
@@ -70,7 +70,7 @@ export class OpenCopy {
       await rm(`${copy.#path}.part`, { force: true })
       copy.#sizes.push(...(await Promise.all((await files.definedDisks()).map(sizeOfDisk))))
       if (existsSync(copy.#path)) await copy.#replay()
-      else await (isKnownSound ? copy.watch.look() : copy.serve())
+      else await (isKnownSound ? copy.watch.scan() : copy.serve())
       return copy
     } catch (error) {
       await copy.close()
@@ -164,7 +164,7 @@ export class OpenCopy {
       }
       return nbdSink(sockets, sizeBytes, diskRefusal)
     })
-    await Hints.of(this.#files, disk).notePages({ pages: run.pages, placed: run.hashes })
+    await Hints.of(this.#files, disk).recordPages({ pages: run.pages, placed: run.hashes })
   }
 
   /** Ends a catch-up, which must have begun with an empty journal. */
@@ -197,8 +197,8 @@ export class OpenCopy {
     this.#journalBytes = 0
     await rm(this.#path, { force: true })
     await syncDirectory(this.#files.directory)
-    // It notes how long the files are, so that it finds a later cut.
-    await this.watch.look()
+    // The watch records how long the files are, so that it finds a later cut.
+    await this.watch.scan()
   }
 
   async settleIfNeeded(): Promise<void> {
@@ -249,10 +249,10 @@ export class OpenCopy {
     if (this.#backlog) return void this.#backlog.push({ disk, ...range, ...(bytes && { bytes: Buffer.from(bytes) }) })
     const client = this.#disks[disk]?.client
     if (bytes === undefined) return client?.clear(range)
-    await Promise.all([client?.write([{ ...range, bytes }]), Hints.of(this.#files, disk).noteBytes(range.offsetBytes, bytes)])
+    await Promise.all([client?.write([{ ...range, bytes }]), Hints.of(this.#files, disk).recordBytes(range.offsetBytes, bytes)])
   }
 
-  /** Copies the image that a disk began as into the parts where the owner has data, and this copy has none. */
+  /** Copies the disk image that a disk began as into the parts where the owner has data, and this copy has none. */
   async #fill(disk: number, client: NbdClient, data: readonly DiskRange[]): Promise<void> {
     if (this.#filled.has(disk)) return
     const holes: DiskRange[] = []

@@ -4,4 +4,4 @@ export { type DurableStore, type DurableStoreOptions, type DurableWorkload, open
 export { openPeerPipe } from './engine/peer-pipe.js'
 export type { ReplicatorOptions } from './replication/context.js'
 export { CopyLanes } from './replication/copy-lanes.js'
-export { type ReplicaSetStatus, Replicator } from './replication/keepers.js'
+export { type ReplicaSetStatus, Replicator } from './replication/replicator.js'

@@ -21,7 +21,7 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['openJournal', 'directory', () => migration.openJournal(wrong(7))],
   ['createJournalOwnership', 'journal', () => createJournalOwnership('a', wrong({ transport }))],
   ['createJournalOwnership', 'inquiryTimeoutMs', () => createJournalOwnership('a', wrong({ journal, transport, inquiryTimeoutMs: 0 }))],
-  ['Keepers', 'options.store', () => new Replicator(wrong({ transport, ownership: { watchDurable() {}, allKnown: () => [] } }))],
+  ['Replicator', 'options.store', () => new Replicator(wrong({ transport, ownership: { watchDurable() {}, allKnown: () => [] } }))],
 ]
 
 test.each(CALLS)('%s names a wrong %s', async (_export, name, call) => {

@@ -24,7 +24,7 @@ import { traitsOf } from '../workloads/owned-programs.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
 import type { DrainReport } from './drain-types.js'
-import { fleetCommands } from './fleet-orders.js'
+import { fleetCommands } from './fleet-commands.js'
 import { refuseUnknownOfRun } from './known-options.js'
 import {
   checkDrainOptions,

@@ -59,7 +59,7 @@ import { WorkloadTable } from '../workloads/workload-table.js'
 import type { NodeGroup } from './node-group.js'
 import type { NodeChange, NodeOptions } from './node-options.js'
 import type { NodeWarnings } from './node-warnings.js'
-import type { RecoveryRecords } from './recovery-notes.js'
+import type { RecoveryRecords } from './recovery-records.js'
 import type { Survivors } from './survivors.js'
 
 /** What all parts of a node are started with. */

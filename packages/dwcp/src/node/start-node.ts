@@ -51,7 +51,7 @@ import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
 import { prepareProgramParts } from './node-programs.js'
 import { serveRequests } from './node-requests.js'
 import { watchWarnings } from './node-warnings.js'
-import { RecoveryRecords } from './recovery-notes.js'
+import { RecoveryRecords } from './recovery-records.js'
 import { openRuntime } from './runtime.js'
 import { Survivors } from './survivors.js'
 

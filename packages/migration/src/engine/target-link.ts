@@ -1,6 +1,6 @@
 import type { NodeId } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
-import type { MigrationSlots } from './migration-turns.js'
+import type { MigrationSlots } from './migration-slots.js'
 import type { RoundMeasurements } from './precopy-policy.js'
 
 /**

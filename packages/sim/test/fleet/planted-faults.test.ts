@@ -61,7 +61,7 @@ const PLANTS: readonly Plant[] = [
     fault: 'a replica that never takes over',
     edits: [
       {
-        file: 'packages/migration/src/replication/standby.ts',
+        file: 'packages/migration/src/replication/follower.ts',
         from: 'return this.#watch.isOverdue(',
         to: 'if (PLANTED) return false\nreturn this.#watch.isOverdue(',
       },

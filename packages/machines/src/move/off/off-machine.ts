@@ -27,7 +27,7 @@ import { createTransferDigest } from '../../qemu/stream/transfer-digest.js'
 import { requireWholeDisks } from '../../replication/primary/whole-disks.js'
 import { mediaRequirements, requirementsOf } from '../requirements.js'
 import { encodeMessage } from '../reuse/messages.js'
-import { EXTENSION, noneReused, targetWith } from '../reuse/notes.js'
+import { EXTENSION, noneReused, targetWith } from '../reuse/protocol.js'
 import { cannotMove, findDrives, requireWholeDisk, withDisksAmong } from './carried-files.js'
 import { type CarriedFile, FileExport } from './file-export.js'
 

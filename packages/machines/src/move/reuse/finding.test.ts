@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { BoundedShadow } from '../source/bounded-image.ts'
-import { SearchBudget } from './looking-budget.ts'
+import { BoundedShadow } from '../source/bounded-shadow.ts'
 import { presentPages } from './present-pages.ts'
+import { SearchBudget } from './search-budget.ts'
 import { hintsMessage, WantedPages } from './wanted-pages.ts'
 
 const MIB_PAGES = 256

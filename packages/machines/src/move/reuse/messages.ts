@@ -6,7 +6,7 @@ import type { StateChunk } from '@dwcp/interface'
 import type { ConsoleOutput } from '../../qemu/console-history.js'
 import type { DiskRange } from '../../qemu/stream/nbd-client.js'
 import { HINT_BYTES } from './hints.js'
-import { areAscending, bytesOf, invalid, numbersOf } from './notes.js'
+import { areAscending, bytesOf, invalid, numbersOf } from './protocol.js'
 
 /** A part of a disk that one table of its qcow2 file describes. */
 export interface DiskRow {

@@ -10,11 +10,11 @@ import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages } from '@dwcp/native-rdma/pipe'
 import { MAIN_BLOCK, PAGE_BYTES, type PagesChunk, type RamBlock } from '../../qemu/stream/stream-format.js'
 import { hintsOf } from './hints.js'
-import { pageRateOf, SEARCH_THREADS, SearchBudget } from './looking-budget.js'
 import { encodeMessage, PLACE_KEY_BYTES } from './messages.js'
-import { bytesOf, numbersOf, type Reused, releaseRun } from './notes.js'
 import { anonymousSharing, presentPages } from './present-pages.js'
+import { bytesOf, numbersOf, type Reused, releaseRun } from './protocol.js'
 import { PAGE_ORIGINS, type PageRun, parsePlaceReply } from './replies.js'
+import { pageRateOf, SEARCH_THREADS, SearchBudget } from './search-budget.js'
 import { hintsMessage } from './wanted-pages.js'
 
 /** A guest's main memory, and a source that reads it from QEMU's process. */

@@ -6,10 +6,10 @@ import type { PageSink } from '@dwcp/interface'
 import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import { HINT_BYTES } from './hints.js'
-import { SEARCH_THREADS, SearchBudget } from './looking-budget.js'
-import { releaseRun } from './notes.js'
 import { type PageSourceFile, rowsOf } from './page-source-file.js'
+import { releaseRun } from './protocol.js'
 import type { PageRun, PlaceReply } from './replies.js'
+import { SEARCH_THREADS, SearchBudget } from './search-budget.js'
 import type { WantedPages } from './wanted-pages.js'
 
 export interface PlacingParts {

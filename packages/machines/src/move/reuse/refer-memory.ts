@@ -7,11 +7,11 @@ import type { ExportTarget, PagePipe, PageSource, StateChunk } from '@dwcp/inter
 import { copyRuns, type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'
 import { addRows, type DiskPlaces } from './disk-places.js'
-import { pageRateOf } from './looking-budget.js'
 import { encodeMessage, type MessageOf, REFER_KEY_BYTES } from './messages.js'
 import type { MainMemory } from './name-memory.js'
-import { invalid } from './notes.js'
+import { invalid } from './protocol.js'
 import { encodeMissedCounts, encodeMissedPages, parseMissedCounts, parseMissedPages } from './replies.js'
+import { pageRateOf } from './search-budget.js'
 
 interface ReferringParts extends MainMemory {
   readonly target: ExportTarget

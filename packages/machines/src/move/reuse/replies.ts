@@ -2,7 +2,7 @@
 // This is the only file that knows their bytes: docs/wire/lacking.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
-import { bytesOf, numbersOf } from './notes.js'
+import { bytesOf, numbersOf } from './protocol.js'
 
 /** Where a seed image comes from, by its name in the report of a move. */
 export type SeedOrigin = (typeof SEED_ORIGINS)[number]

@@ -1,6 +1,6 @@
 import { HINT_BYTES } from './hints.js'
 import type { MessageOf } from './messages.js'
-import { bytesOf, invalid, numbersOf } from './notes.js'
+import { bytesOf, invalid, numbersOf } from './protocol.js'
 
 /** @param previousPage - The last page of the message before this one, or 0. */
 export function hintsMessage(pages: Uint32Array, hints: Uint8Array, previousPage: number): MessageOf<'hints'> {

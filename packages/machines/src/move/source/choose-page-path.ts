@@ -1,4 +1,4 @@
-import { EXTENSION } from '../reuse/notes.js'
+import { EXTENSION } from '../reuse/protocol.js'
 
 /** What an export knows of this node, its link and its target. */
 export interface PageFacts {

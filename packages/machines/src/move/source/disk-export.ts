@@ -10,7 +10,7 @@ import { type DiskRange, diskRefusal, type NbdClient } from '../../qemu/stream/n
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'
 import { Hints } from '../reuse/hints.js'
 import { encodeMessage } from '../reuse/messages.js'
-import { EXTENSION, type Reused, targetWith } from '../reuse/notes.js'
+import { EXTENSION, type Reused, targetWith } from '../reuse/protocol.js'
 import { FILL_BYTES, lackingOf, piecesOf } from '../reuse/seed-image.js'
 
 interface DiskParts {

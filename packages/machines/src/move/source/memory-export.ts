@@ -10,9 +10,9 @@ import type { BaselineFiles } from '../reuse/baseline-files.js'
 import { type DiskPlaces, readPlaces } from '../reuse/disk-places.js'
 import { Hints } from '../reuse/hints.js'
 import { NamedMemory } from '../reuse/name-memory.js'
-import type { Reused } from '../reuse/notes.js'
+import type { Reused } from '../reuse/protocol.js'
 import { ReferringMemory } from '../reuse/refer-memory.js'
-import { BoundedShadow } from './bounded-image.js'
+import { BoundedShadow } from './bounded-shadow.js'
 import { choosePagePath, type PagePath } from './choose-page-path.js'
 
 interface MemoryParts {

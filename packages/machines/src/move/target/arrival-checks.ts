@@ -13,7 +13,7 @@ import type { TargetMemory } from '../../qemu/stream/stream-writer.js'
 import { MEMORY_STEP_BYTES } from '../describe-machine.js'
 import { findMainMemory, freeMemoryBytes } from '../guest-memory.js'
 import { readHardware, requireSameHardware, requireSameMedia } from '../requirements.js'
-import { invalid } from '../reuse/notes.js'
+import { invalid } from '../reuse/protocol.js'
 import { createForArrival } from './arrival-disks.js'
 import { hugePageBytesFor } from './huge-pages.js'
 

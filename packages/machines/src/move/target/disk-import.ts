@@ -8,7 +8,7 @@ import { type DiskRange, diskRefusal, NbdClient } from '../../qemu/stream/nbd-cl
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'
 import { Hints } from '../reuse/hints.js'
 import type { MessageOf } from '../reuse/messages.js'
-import { areAscending, bytesIn, invalid } from '../reuse/notes.js'
+import { areAscending, bytesIn, invalid } from '../reuse/protocol.js'
 import type { FillReply } from '../reuse/replies.js'
 import { FILL_BYTES, NO_SEED_IMAGE, type OpenSeedImage, openSeedImage, type Piece, type SeedImage } from '../reuse/seed-image.js'
 

@@ -2,10 +2,10 @@ import { checkFields, checkFunction, GRACE_MS, HEARTBEAT_MS, LinkedAbort, OwnTim
 import { protocolError, readFrames } from '@dwcp/base/moves'
 import type { Grant, IncomingObject, NodeId, ReplicatedWorkload, WorkloadId } from '@dwcp/interface'
 import type { ReplicatorContext, ReplicatorOptions } from './context.js'
+import { Follower, type NodeState } from './follower.js'
 import { Heartbeats } from './heartbeats.js'
 import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message } from './messages.js'
 import { type ReplicaSetStatus, Replication } from './replication.js'
-import { Follower, type NodeState } from './standby.js'
 
 export type { ReplicaSetStatus }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { SlotsByTarget } from './migration-turns.ts'
+import { SlotsByTarget } from './migration-slots.ts'
 
 const { signal } = new AbortController()
 

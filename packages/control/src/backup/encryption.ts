@@ -1,6 +1,7 @@
 // The encryption of a backup that has a passphrase. docs/wire/backup.md describes the format.
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes, scrypt } from 'node:crypto'
 import { open } from 'node:fs/promises'
+import { isArrayBuffer } from 'node:util/types'
 import { disposeOnError, readFileLimited, readInto } from '@dwcp/base'
 import { type DeltaBase, fileBase } from '@dwcp/core/delta'
 import { backupError } from '../errors.js'
@@ -155,7 +156,7 @@ export async function openContent(path: string, key: BackupKey | undefined): Pro
 
 /** Frees bytes that have their memory to themselves. Otherwise V8 collects the node's whole heap after each 64 MiB of them. */
 function free({ buffer, length }: Uint8Array): void {
-  if (length > 0 && length === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0)
+  if (length > 0 && length === buffer.byteLength && isArrayBuffer(buffer)) buffer.transfer(0)
 }
 
 /** The last chunk is the only one that is not full, and its nonce says so. */

@@ -87,7 +87,7 @@ export type LocationReply =
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const Text = v.pipe(v.string(), v.maxLength(4096))
 const subject = { workload: Name, sequence: Count }
-export const AddressSchema: v.GenericSchema<Address> = v.strictObject({
+const AddressSchema: v.GenericSchema<Address> = v.strictObject({
   host: v.pipe(v.string(), v.maxLength(255)),
   port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535)),
 })

@@ -29,5 +29,5 @@ describe.each<[string, (text: string) => Buffer]>([
 })
 
 test.each(['Z\xfcrich', '\x80 5', '\xef\xbb\xbfZ\xfcrich'])('refuses the Windows-1252 of %j', async (text) => {
-  await expect(decode(Buffer.from(text, 'latin1'))).rejects.toThrow('It may be in Windows-1252: save it as UTF-8')
+  await expect(decode(Buffer.from(text, 'latin1'))).rejects.toThrow('It may be in Windows-1252, or lack the mark: save it as UTF-8')
 })

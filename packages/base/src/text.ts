@@ -15,8 +15,10 @@ export async function decodeFile(
 ): Promise<string> {
   // Nodes read files too, and need not load the libraries for UTF-8.
   const text = isUtf8(bytes) ? new TextDecoder().decode(bytes) : await decodeMarked(bytes)
-  if (text === undefined)
-    throw refuse(`${name} is not valid UTF-8, nor UTF-16 or UTF-32 with a byte order mark. It may be in Windows-1252: save it as UTF-8`)
+  if (text === undefined) {
+    const cause = 'is not valid UTF-8, nor UTF-16 or UTF-32 with a byte order mark. It may be in Windows-1252, or lack the mark'
+    throw refuse(`${name} ${cause}: save it as UTF-8`)
+  }
   if (text.includes('\0')) throw refuse(`${name} has zero bytes, as UTF-16 without a byte order mark has: save it as UTF-8`)
   return text
 }

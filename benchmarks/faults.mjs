@@ -9,7 +9,7 @@ const FILES = [
   ...['processes', 'faults', 'random-faults', 'outages', 'resume', 'sealed', 'security', 'sources-and-sinks'].map(
     (name) => `packages/amst/test/${name}.test.ts`,
   ),
-  'packages/cli/test/transfer.test.ts',
+  'packages/cli/test/transfer.nodes.test.ts',
 ]
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const { values } = parseArgs({

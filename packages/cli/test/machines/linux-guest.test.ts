@@ -1,5 +1,5 @@
 // One Linux guest lives through all of these tests, and so does the TCP connection of its client.
-// They take a minute on each path. `npm test` moves such a guest in demo.test.ts, and causes the faults on machines that have only their firmware.
+// They take a minute on each path. demo.scenario.test.ts moves such a guest, and other tests cause the faults on machines that have only their firmware.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'

@@ -1,4 +1,4 @@
-// Writes data-0cf2094.tar.gz for released-0cf2094.test.ts: node make-0cf2094.mjs CHECKOUT, where that commit is built.
+// Writes data-0cf2094.tar.gz for released-0cf2094.nodes.test.ts: node make-0cf2094.mjs CHECKOUT, where that commit is built.
 // The process of the nodes kills itself, so their logs are as a crash leaves them.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createWriteStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes data.tar.gz, what a release stores, for released.test.ts: make.sh CHECKOUT, where that release is built.
+# Writes data.tar.gz, what a release stores, for released.nodes.test.ts: make.sh CHECKOUT, where that release is built.
 # Both nodes and the server are killed, as nobody closes a node that crashes.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

@@ -1,4 +1,4 @@
-// Real nodes and files. The cases that need exact timing are in keepers.test.ts of @dwcp/sim.
+// Real nodes and files. The cases that need exact timing are in keepers.nodes.test.ts of @dwcp/sim.
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 
 const FILES = [
-  ...['processes', 'faults', 'random-faults', 'outages', 'resume', 'sealed', 'security', 'sources-and-sinks'].map(
+  ...['processes.nodes', 'faults.nodes', 'random-faults', 'outages.nodes', 'resume.nodes', 'sealed', 'security', 'sources-and-sinks'].map(
     (name) => `packages/amst/test/${name}.test.ts`,
   ),
   'packages/cli/test/transfer.nodes.test.ts',

@@ -1,7 +1,7 @@
 // Tests the API with the operations of all packages. `npm test -- scripts/api-client -u` writes the types of its clients again.
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import { type DwcpNode, ROLES, type Role } from '../packages/dwcp/src/index.ts'
+import { type DwcpNode, ROLES, type Role } from '../packages/dwcp/src/internal.ts'
 import type { Gateway } from '../packages/gateway/src/index.ts'
 import { clientTypes } from './client-types.ts'
 import { startWholeNode } from './whole-node.ts'

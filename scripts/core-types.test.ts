@@ -13,7 +13,7 @@ const INTERNAL = /^(Disk of |Engine of acp|Signalled of acp|Journal(Entry|Head) 
 test('@dwcp/core exports each type that its signatures use', { timeout: 120_000 }, () => {
   const { exports }: { exports: Record<string, unknown> } = JSON.parse(readFileSync(join(core, 'package.json'), 'utf8'))
   const entries = Object.keys(exports)
-    .filter((name) => !name.endsWith('.json'))
+    .filter((name) => !name.endsWith('.json') && !name.startsWith('./internal'))
     .map((name) => join(core, 'src', `${name === '.' ? 'index' : join('entries', name)}.ts`))
   const { config } = ts.readConfigFile(join(core, '..', '..', 'tsconfig.base.json'), (file) => ts.sys.readFile(file))
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, core)

@@ -70,7 +70,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/program',
     '@dwcp/program/wire',
   ],
-  '@dwcp/cloud': [INTERFACE, '@dwcp/control', '@dwcp/core'],
+  '@dwcp/cloud': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/security'],
   '@dwcp/federation': [INTERFACE, '@dwcp/control', '@dwcp/core', '@dwcp/core/consensus', '@dwcp/core/security', '@dwcp/core/transfer'],
   '@dwcp/gateway': [
     INTERFACE,
@@ -117,6 +117,7 @@ const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/core': [`${NATIVE}/pipe`],
   '@dwcp/gateway': ['@dwcp/core/manage', '@dwcp/core/testing'],
   '@dwcp/cli': ['@dwcp/core/manage'],
+  '@dwcp/cloud': ['@dwcp/core/samples'],
   '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
 }
 
@@ -133,7 +134,9 @@ describe.each(all)('$name', ({ name, directory, manifest }) => {
   test('imports from its siblings only what the arrows allow', () => {
     const refused = imports.filter(({ specifier, isTest }) => {
       if (!specifier.startsWith('@dwcp/') || specifier === name || specifier.startsWith(`${name}/`)) return false
-      return !allowed?.includes(specifier) && !(isTest && [...FOR_TESTS, ...(FOR_OWN_TESTS[name] ?? [])].includes(specifier))
+      // Whoever may import an entry may import its internal names too.
+      const entry = specifier.replace('/internal', '')
+      return !allowed?.includes(entry) && !(isTest && [...FOR_TESTS, ...(FOR_OWN_TESTS[name] ?? [])].includes(entry))
     })
     expect(refused.map(inWords)).toEqual([])
   })

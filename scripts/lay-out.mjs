@@ -2,7 +2,7 @@
 // of the facade, since `exports` may not lead into a folder named node_modules. An application imports the other packages by their own
 // names: the root's package.json has them as optional dependencies, so npm links them beside the facade.
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { publishable, removeSourceMaps, root, typedEntries } from './workspace.mjs'
 
 const FACADE = '@dwcp/core'
@@ -30,6 +30,7 @@ export function layOut() {
 /** @param {string} specifier of an entry of the facade */
 function writeEntry(specifier) {
   const file = join(folder, specifier.slice(FACADE.length) || 'index')
+  mkdirSync(dirname(file), { recursive: true })
   for (const suffix of ['js', 'd.ts', 'd.cts']) writeFileSync(`${file}.${suffix}`, `export * from '${specifier}'\n`)
   writeFileSync(`${file}.cjs`, `module.exports = require('${specifier}')\n`)
 }

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { compileFunction, createContext, runInContext } from 'node:vm'
 import { expect, onTestFinished, test } from 'vitest'
-import { publishable, root } from './workspace.mjs'
+import { publishable, root, typedEntries } from './workspace.mjs'
 
 const core = join(root, 'packages', 'dwcp')
 
 /** Loads CommonJS as Jest does: with the classes of a new realm but those of bytes, Node's modules from the main one, and no `import()`. */
-function requireInSandbox(entry: string) {
+function requireInSandbox(...entries: readonly string[]) {
   const context = createContext({ ArrayBuffer, Uint8Array })
   const own = new Set(runInContext('Object.getOwnPropertyNames(globalThis)', context))
   for (const name of Object.getOwnPropertyNames(globalThis)) if (!own.has(name)) context[name] = Reflect.get(globalThis, name)
@@ -27,11 +27,11 @@ function requireInSandbox(entry: string) {
     run(module, module.exports, (name: string) => (isBuiltin(name) ? outer(name) : load(outer.resolve(name))), file, dirname(file))
     return module.exports
   }
-  return load(entry)
+  return entries.length === 1 ? load(entries[0] ?? '') : Object.assign({}, ...entries.map(load))
 }
 
 test('nodes run in a sandbox: with TLS, a group, shared state and a migration', { timeout: 60_000 }, async () => {
-  const dwcp = requireInSandbox(join(core, 'dist', 'index.cjs'))
+  const dwcp = requireInSandbox(...['index', 'security', 'samples'].map((entry) => join(core, 'dist', `${entry}.cjs`)))
   const home = mkdtempSync(join(tmpdir(), 'dwcp-sandbox-'))
   onTestFinished(() => rmSync(home, { recursive: true, force: true }))
   await dwcp.foundCluster(join(home, 'identity'), { cluster: 'lab', nodeId: 'lone' })
@@ -52,6 +52,22 @@ test('CommonJS is strict, and has exports that a spy can replace', () => {
   expect(Object.getOwnPropertyDescriptor(exported, 'isDwcpError')).toMatchObject({ writable: true, configurable: true })
   // Only a strict function refuses to tell its caller.
   expect(() => exported.isDwcpError.caller).toThrow('strict mode')
+})
+
+test.each(publishable())('the public and the internal entries of $name share one copy, as modules and as CommonJS', async (one) => {
+  const require = createRequire(join(one.directory, 'package.json'))
+  const { exports } = one.manifest
+  for (const { specifier } of typedEntries(one)) {
+    const key = specifier.slice(one.name.length)
+    const targets = [exports[`.${key}`], exports[`./internal${key}`]]
+    if (targets.includes(undefined)) continue
+    // Node loads the modules too, since the test runner would load its own copy of each.
+    for (const kind of ['import', 'require']) {
+      const [shown, internal] = targets.map((target) => require(target[kind].default))
+      expect(Object.keys(internal).length).toBeGreaterThan(0)
+      for (const [name, value] of Object.entries(shown)) expect(internal[name], `${name} of ${specifier}`).toBe(value)
+    }
+  }
 })
 
 test('a client bundles without the optional packages', async () => {

@@ -1,4 +1,4 @@
-// `npm run docs`: makes the reference of all functions and types with TypeDoc, in build/reference. What is deprecated is left out.
+// `npm run docs`: makes the reference of all functions and types with TypeDoc, in build/reference.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Application, Converter } from 'typedoc'
@@ -41,23 +41,23 @@ ${Object.entries(TASKS)
   .map(([task, paths]) => `| ${task} | ${words(paths).map(linkTo).join(', ')} |`)
   .join('\n')}
 
-What only drivers and extensions need of ${FACADE} is listed last, as its internals. Deprecated names are left out. They still work, and
-your editor names the replacement of each.`
+What only drivers and extensions need of ${FACADE} is listed last, as its internals.`
 
 rmSync(work, { recursive: true, force: true })
 mkdirSync(work, { recursive: true })
 // TypeDoc describes a name in the first entry that has it, and refers to that from the others.
-const all = publicApi().toSorted((one, other) => Number(other.specifier.startsWith(FACADE)) - Number(one.specifier.startsWith(FACADE)))
+const all = publicApi()
+  .filter(({ isInternal }) => !isInternal)
+  .toSorted((one, other) => Number(other.specifier.startsWith(FACADE)) - Number(one.specifier.startsWith(FACADE)))
 const facade = all.find(({ specifier }) => specifier === FACADE)
 const shared = all.find(({ specifier }) => specifier === '@dwcp/interface').names.map(({ name }) => name)
-const isInternal = ({ name }) => OF_EXTENSIONS.includes(name) || (shared.includes(name) && !COMMON.includes(name))
+const isForExtensions = ({ name }) => OF_EXTENSIONS.includes(name) || (shared.includes(name) && !COMMON.includes(name))
 const entries = [
-  ...all.map((entry) => (entry === facade ? { ...entry, names: entry.names.filter((one) => !isInternal(one)) } : entry)),
-  { ...facade, specifier: `internals of ${FACADE}`, names: facade.names.filter(isInternal) },
+  ...all.map((entry) => (entry === facade ? { ...entry, names: entry.names.filter((one) => !isForExtensions(one)) } : entry)),
+  { ...facade, specifier: `internals of ${FACADE}`, names: facade.names.filter(isForExtensions) },
 ]
 const entryPoints = entries.map(({ file, names }, at) => {
-  const current = names.filter(({ isDeprecated }) => !isDeprecated).map(({ name }) => name)
-  return write(`${at}.mts`, `export { ${current.join(', ')} } from '${file.replace(/\.d\.ts$/, '.js')}'\n`)
+  return write(`${at}.mts`, `export { ${names.map(({ name }) => name).join(', ')} } from '${file.replace(/\.d\.ts$/, '.js')}'\n`)
 })
 const compilerOptions = { module: 'NodeNext', lib: ['ES2023', 'ESNext.Disposable'], strict: true, skipLibCheck: true, types: ['node'] }
 const application = await Application.bootstrap({
@@ -73,7 +73,6 @@ const application = await Application.bootstrap({
 })
 application.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
   for (const module of project.children) module.name = entries[Number(module.name)].specifier
-  for (const member of Object.values(project.reflections).filter((one) => one.isDeprecated())) project.removeReflection(member)
 })
 const project = await application.convert()
 if (project !== undefined) await application.generateDocs(project, out)

@@ -40,11 +40,13 @@ export function publishable() {
   return packages().filter(({ manifest }) => manifest.private !== true)
 }
 
-/** Returns the entries that an application can import from a built package, with the declaration file of each. */
+/** Returns the entries of a package, with the source and the built declaration file of each. */
 export function typedEntries({ name, directory, manifest }) {
   return Object.entries(manifest.exports ?? {}).flatMap(([key, target]) => {
     const types = target?.import?.types
-    return types === undefined ? [] : [{ specifier: name + key.slice(1), file: join(directory, types) }]
+    if (types === undefined) return []
+    const files = { file: join(directory, types), source: join(directory, target['@dwcp/source']) }
+    return [{ specifier: name + key.slice(1), isInternal: key.startsWith('./internal'), ...files }]
   })
 }
 

@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { simulation } from '@dwcp/core'
+import { simulation } from '@dwcp/core/samples'
 import { runProgram } from '../harness/program.js'
 import type { Case, Contender, Measurement, Suite } from '../harness/suite.js'
 import { Cluster, WORKLOAD } from './backup/cluster.js'

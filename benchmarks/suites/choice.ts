@@ -1,4 +1,4 @@
-import { PAGE_METHODS, PAGE_MODEL } from '@dwcp/hde/choice'
+import { PAGE_METHODS, PAGE_MODEL } from '@dwcp/hde/internal/choice'
 import type { Case, Contender, Measurement, Metric, OpenCase, Suite, SuiteContext } from '../harness/suite.js'
 import { corpusRegions } from './choice/corpus.js'
 import { costsOf, type RegionCosts } from './choice/cost-table.js'

@@ -1,4 +1,4 @@
-import { buildGuest } from '@dwcp/cli/guest'
+import { buildGuest } from '@dwcp/cli/internal/guest'
 import type { NodeOptions } from '@dwcp/core'
 import { CorpusAbsent } from '../corpora/corpora-folder.js'
 import { isInstalled } from '../harness/machine.js'

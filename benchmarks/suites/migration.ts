@@ -1,4 +1,4 @@
-import type { SimulationOptions } from '@dwcp/wasm'
+import type { SimulationOptions } from '@dwcp/wasm/internal'
 import type { Case, Metric, OpenCase, Suite, SuiteContext } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'
 import { openWanLab } from '../wanlab/lab.js'

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { openGuestLab } from '@dwcp/cli/guest'
+import { openGuestLab } from '@dwcp/cli/internal/guest'
 import { startPeer } from '../harness/process.js'
 import type { Case, Measurement, Suite } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hashChain } from '@dwcp/core'
+import { hashChain } from '@dwcp/core/samples'
 import { startPeer } from '../harness/process.js'
 import type { Case, Contender, Measurement, Suite } from '../harness/suite.js'
 import { quietPort } from './durable/wires.js'

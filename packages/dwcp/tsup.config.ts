@@ -15,7 +15,7 @@ const others = readdirSync(new URL('src/entries', import.meta.url)).map((file) =
 const entries = { index: 'src/index.ts', ...Object.fromEntries(others) }
 
 export default library(entries, {
-  noExternal: ['@dwcp/program/wire'],
+  noExternal: ['@dwcp/program/wire', '@dwcp/program/internal/wire'],
   plugins: [noticeOfDevalue],
   esbuildOptions: fromSource,
 })

@@ -9,7 +9,7 @@ import { basename, join } from 'node:path'
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { createTransport } from '../../packages/amst/src/index.ts'
 import { FleetCalls } from '../../packages/dwcp/src/fleet/fleet-calls.ts'
-import { type DwcpNode, ROLES, type Role } from '../../packages/dwcp/src/index.ts'
+import { type DwcpNode, ROLES, type Role } from '../../packages/dwcp/src/internal.ts'
 import { createPeerList } from '../../packages/dwcp/src/links/peer-directory.ts'
 import { PEER_CALLS as ANSWERED } from '../../packages/dwcp/src/operations/table.ts'
 import { type DwcpError, systemClock } from '../../packages/interface/src/index.ts'
@@ -132,7 +132,14 @@ describe('other nodes', () => {
   ] as const)('the %s peer of %s may make the calls of its rows', async (peer, target, otherwise) => {
     const node = stage[target]
     await using transport = await transportOf(peer, node)
-    using calls = new FleetCalls({ transport, clock: systemClock, maxModuleBytes: 0, isGone: () => false, authorize: () => undefined })
+    using calls = new FleetCalls({
+      transport,
+      clock: systemClock,
+      maxModuleBytes: 0,
+      isGone: () => false,
+      authorize: () => undefined,
+      requirePeer: () => undefined,
+    })
     const outcomeOf = (kind: string): Promise<string> => codeOf(calls.call(node.id, { kind, isStrict: true, ...HARMLESS } as never))
     const expected = (kind: string): string => (PEER_CALLS[kind] === 'fleet' ? 'ERR_CORE_OPERATION' : otherwise)
     expect(await sortedBy(kinds, outcomeOf)).toEqual(await sortedBy(kinds, expected))

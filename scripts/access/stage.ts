@@ -5,15 +5,14 @@ import { join } from 'node:path'
 import { loadServices } from '../../packages/cli/src/daemon/node-services.ts'
 import { ControlClient } from '../../packages/control/src/index.ts'
 import {
-  type DwcpNode,
   enroll,
   foundCluster,
   installBundle,
   openIdentity,
   openTrustStore,
   revokeMember,
-  startNode,
-} from '../../packages/dwcp/src/index.ts'
+} from '../../packages/dwcp/src/entries/security.ts'
+import { type DwcpNode, startNode } from '../../packages/dwcp/src/index.ts'
 import { silentLogger } from '../../packages/interface/src/index.ts'
 import { inspectHost } from '../../packages/machines/src/qemu/host.ts'
 import { buildProgram } from '../../packages/program/src/index.ts'

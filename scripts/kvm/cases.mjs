@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { startControl } from '../../packages/control/dist/index.js'
 import { startNode } from '../../packages/dwcp/dist/index.js'
-import { inspectHost, machineDirectory, openImage } from '../../packages/dwcp/dist/machines.js'
+import { inspectHost, machineDirectory, openImage } from '../../packages/dwcp/dist/internal-machines.js'
 import { countCalls } from './calls.mjs'
 import { ask, checkGuest, eventually, GUEST_PORT, readClocks, say, writeImage } from './guest.mjs'
 

@@ -4,7 +4,7 @@ import { deepStrictEqual } from 'node:assert'
 import { createCipheriv, createHash } from 'node:crypto'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { startNode } from '@dwcp/core'
-import * as native from '@dwcp/native-rdma'
+import * as native from '@dwcp/native-rdma/internal'
 
 const BYTES = 1 << 20
 const PAGES = { pageBytes: 4096 }

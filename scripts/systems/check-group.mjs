@@ -1,6 +1,6 @@
 // Three nodes with identities form a group. When the owner of a durable class is killed, its keeper goes on, and the store keeps its keys.
 import assert from 'node:assert/strict'
-import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core'
+import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core/security'
 import { DWCP, run, start } from './processes.mjs'
 
 const identityOf = (nodeId) => `group/identity-${nodeId}`

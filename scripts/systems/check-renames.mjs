@@ -4,7 +4,7 @@ import { closeSync, mkdirSync, openSync, readdirSync, writeFileSync } from 'node
 import { resolve } from 'node:path'
 import { openWal } from '@dwcp/acp'
 import { restoreAuthority } from '@dwcp/control'
-import { foundCluster } from '@dwcp/core'
+import { foundCluster } from '@dwcp/core/security'
 import { DWCP, run, start } from './processes.mjs'
 
 // There is no virus scanner here, but a file that is open under the new name makes a rename fail with the same error.

@@ -1,7 +1,9 @@
 // One node of the suite. It runs `kv` workloads whose values follow from a seed, so that any node can check them.
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type DwcpNode, type Health, kv, loadWorkload, type NodeOptions, openIdentity, openTrustStore, startNode } from '@dwcp/core'
+import { type DwcpNode, type Health, type NodeOptions, startNode } from '@dwcp/core/internal'
+import { kv, loadWorkload } from '@dwcp/core/samples'
+import { openIdentity, openTrustStore } from '@dwcp/core/security'
 import { randomBytes } from '../../harness/data.js'
 import { answerParent } from '../../harness/process.js'
 

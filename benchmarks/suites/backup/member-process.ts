@@ -1,6 +1,7 @@
 // One member of a group, with its control plane.
 import { startControl } from '@dwcp/control'
-import { type DwcpNode, loadWorkload, type NodeOptions, startNode } from '@dwcp/core'
+import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
+import { loadWorkload } from '@dwcp/core/samples'
 import { answerParent } from '../../harness/process.js'
 
 let node: DwcpNode

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type GuestLab, type GuestOptions, openGuestLab } from '@dwcp/cli/guest'
+import { type GuestLab, type GuestOptions, openGuestLab } from '@dwcp/cli/internal/guest'
 import type { MigrationReport } from '@dwcp/core'
 import { addLanServers, type LanLab, openLan } from '@dwcp/sim/lan'
 import { startPeer } from '../../harness/process.js'

@@ -1,5 +1,5 @@
-import { allowedMethods, type Cost, PAGE_METHODS, PageSampler } from '@dwcp/hde/choice'
-import { tagPages } from '@dwcp/native-rdma/codec'
+import { allowedMethods, type Cost, PAGE_METHODS, PageSampler } from '@dwcp/hde/internal/choice'
+import { tagPages } from '@dwcp/native-rdma/internal/codec'
 import { measureMethod, measureSampling } from './measure.js'
 import { type Region, sampleOf } from './regions.js'
 

@@ -1,4 +1,4 @@
-import { type Cost, type PageMethod, PageSampler } from '@dwcp/hde/choice'
+import { type Cost, type PageMethod, PageSampler } from '@dwcp/hde/internal/choice'
 import {
   applyPageDelta,
   encodePageDelta,
@@ -7,7 +7,7 @@ import {
   tagPages,
   zstdCompress,
   zstdDecompress,
-} from '@dwcp/native-rdma/codec'
+} from '@dwcp/native-rdma/internal/codec'
 import { PAGE_BYTES, type Region, sampleOf } from './regions.js'
 
 /** Work that is quicker than this is repeated for one figure, because the loop and the reading of the CPU time cost time themselves. */

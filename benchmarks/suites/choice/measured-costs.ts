@@ -1,5 +1,5 @@
 import { appendFile, readFile, rm, writeFile } from 'node:fs/promises'
-import { PAGE_FEATURES, PAGE_METHODS } from '@dwcp/hde/choice'
+import { PAGE_FEATURES, PAGE_METHODS } from '@dwcp/hde/internal/choice'
 import { isPresent } from '../../corpora/corpora-folder.js'
 import { costsOf, type RegionCosts } from './cost-table.js'
 import type { Region } from './regions.js'

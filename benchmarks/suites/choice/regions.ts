@@ -1,5 +1,5 @@
-import { type PagesSample, pagesWorthSampling } from '@dwcp/hde/choice'
-import { PAGE_KIND_CODES, scanPages, TAGS_PER_PAGE, tagPages } from '@dwcp/native-rdma/codec'
+import { type PagesSample, pagesWorthSampling } from '@dwcp/hde/internal/choice'
+import { PAGE_KIND_CODES, scanPages, TAGS_PER_PAGE, tagPages } from '@dwcp/native-rdma/internal/codec'
 
 export const PAGE_BYTES = 4096
 

@@ -1,4 +1,4 @@
-import { type Cost, type CostModel, finishMs, PAGE_METHODS, serialMs } from '@dwcp/hde/choice'
+import { type Cost, type CostModel, finishMs, PAGE_METHODS, serialMs } from '@dwcp/hde/internal/choice'
 import type { RegionCosts } from './cost-table.js'
 import { fixed, oracle, type Strategy, totalMs } from './strategies.js'
 import { trainModel } from './training.js'

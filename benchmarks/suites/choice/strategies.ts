@@ -1,4 +1,4 @@
-import { type Cost, type CostModel, finishMs, MethodChooser, pagesWorthSampling, withoutOldContent } from '@dwcp/hde/choice'
+import { type Cost, type CostModel, finishMs, MethodChooser, pagesWorthSampling, withoutOldContent } from '@dwcp/hde/internal/choice'
 import type { RegionCosts } from './cost-table.js'
 
 /** Chooses the method for a region, and says how long the sampling takes. A strategy sees the regions of one group in order. */

@@ -1,4 +1,4 @@
-import { type CostFit, type CostModel, OLD_PAGES_FEATURE, PAGE_FEATURES, PAGE_METHODS, placeOf, termsOf } from '@dwcp/hde/choice'
+import { type CostFit, type CostModel, OLD_PAGES_FEATURE, PAGE_FEATURES, PAGE_METHODS, placeOf, termsOf } from '@dwcp/hde/internal/choice'
 import type { RegionCosts } from './cost-table.js'
 import { solve } from './linear-equations.js'
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core'
+import { enroll, foundCluster, installBundle, openIdentity } from '@dwcp/core/security'
 
 const folderOf = (root: string, id: string): string => join(root, `id-${id}`)
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type DwcpNode, type NodeOptions, openIdentity, openTrustStore, startNode } from '@dwcp/core'
+import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
+import { openIdentity, openTrustStore } from '@dwcp/core/security'
 import { answerParent } from '../../harness/process.js'
 
 /** Which nodes this process runs. The identity of each is in the folder `id-NAME` of `root`. */

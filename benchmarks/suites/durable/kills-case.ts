@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hashChain } from '@dwcp/core'
+import { hashChain } from '@dwcp/core/samples'
 import type { Case, Measurement } from '../../harness/suite.js'
 import { GROUP, LONE, Nodes, until } from './nodes.js'
 import { chainFollower, checkEpochs, ownCounter, type Probe, sharedCounter } from './oracle.js'

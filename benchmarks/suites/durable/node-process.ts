@@ -1,6 +1,7 @@
 // One node of the suite. It loads its code at once, and opens its directory when it is told to.
 import { appendFileSync } from 'node:fs'
-import { type DwcpNode, loadWorkload, type NodeOptions, type RunOptions, startNode } from '@dwcp/core'
+import { type DwcpNode, type NodeOptions, type RunOptions, startNode } from '@dwcp/core'
+import { loadWorkload } from '@dwcp/core/samples'
 import { silentLogger } from '@dwcp/interface'
 import { answerParent } from '../../harness/process.js'
 

@@ -1,7 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connectClient, formatAddress, loadWorkload, startNode } from '@dwcp/core'
+import { connectClient, formatAddress, startNode } from '@dwcp/core'
+import { loadWorkload } from '@dwcp/core/samples'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkEpochs, ownCounter, sharedCounter } from './oracle.js'
 

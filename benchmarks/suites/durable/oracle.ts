@@ -1,4 +1,5 @@
-import { HashChainVerifier, hashChain, kv, type WorkloadAnswer, type WorkloadClient } from '@dwcp/core'
+import type { WorkloadAnswer, WorkloadClient } from '@dwcp/core'
+import { HashChainVerifier, hashChain, kv } from '@dwcp/core/samples'
 
 /** Sends one request, and throws if its answer contradicts an earlier one. */
 export type Probe = () => Promise<WorkloadAnswer>

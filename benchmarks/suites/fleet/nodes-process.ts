@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type * as Plane from '@dwcp/control'
 import type * as Core from '@dwcp/core'
+import type * as Security from '@dwcp/core/security'
 import { systemClock } from '@dwcp/interface'
 import { answerParent } from '../../harness/process.js'
 import { planeMethods } from './plane-methods.js'
@@ -16,7 +17,8 @@ export interface NodesOrder {
 
 const [, , build = ''] = process.argv
 const entryOf = (folder: string): string => pathToFileURL(join(build, 'packages', folder, 'dist', 'index.js')).href
-const { openIdentity, openTrustStore, startNode }: typeof Core = await import(entryOf('dwcp'))
+const { startNode }: typeof Core = await import(entryOf('dwcp'))
+const { openIdentity, openTrustStore }: typeof Security = await import(new URL('security.js', entryOf('dwcp')).href)
 
 const nodes = new Map<string, Core.DwcpNode>()
 const controls = new Map<string, Plane.Control>()

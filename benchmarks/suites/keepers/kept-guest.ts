@@ -1,6 +1,6 @@
 // A Linux guest on side a of the lab, whose Redis syncs each write to ext4, and whose disk has a copy on side b.
 import { join } from 'node:path'
-import { type GuestLab, openGuestLab } from '@dwcp/cli/guest'
+import { type GuestLab, openGuestLab } from '@dwcp/cli/internal/guest'
 import { type Peer, startPeer } from '../../harness/process.js'
 import { runProgram } from '../../harness/program.js'
 import type { WanLab } from '../../wanlab/lab.js'

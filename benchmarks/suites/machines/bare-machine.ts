@@ -1,6 +1,6 @@
 import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { GuestDefinition } from '@dwcp/cli/guest'
+import type { GuestDefinition } from '@dwcp/cli/internal/guest'
 import { runProgram } from '../../harness/program.js'
 import type { WanLab } from '../../wanlab/lab.js'
 import { bareFirmware } from './bare-firmware.js'

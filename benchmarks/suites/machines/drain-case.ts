@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type GuestLab, openGuestLab, startGuestClient } from '@dwcp/cli/guest'
+import { type GuestLab, openGuestLab, startGuestClient } from '@dwcp/cli/internal/guest'
 import type { DrainOptions, DrainReport } from '@dwcp/core'
 import type { Case, Measurement, Metric } from '../../harness/suite.js'
 import { openWanLab, type WanLab } from '../../wanlab/lab.js'

@@ -1,4 +1,4 @@
-import type { GuestLab } from '@dwcp/cli/guest'
+import type { GuestLab } from '@dwcp/cli/internal/guest'
 import type { Measurement } from '../../harness/suite.js'
 import type { WanLab } from '../../wanlab/lab.js'
 import type { WanSide } from '../../wanlab/place.js'

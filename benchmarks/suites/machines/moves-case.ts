@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { type GuestClient, openGuestLab, startGuestClient } from '@dwcp/cli/guest'
+import { type GuestClient, openGuestLab, startGuestClient } from '@dwcp/cli/internal/guest'
 import { runProgram } from '../../harness/program.js'
 import type { Case, Measurement, Metric } from '../../harness/suite.js'
 import { openWanLab, type WanLab } from '../../wanlab/lab.js'

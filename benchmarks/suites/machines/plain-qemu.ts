@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { EventEmitter, on, once } from 'node:events'
 import { createInterface } from 'node:readline'
-import type { GuestDefinition } from '@dwcp/cli/guest'
+import type { GuestDefinition } from '@dwcp/cli/internal/guest'
 
 export const QEMU = 'qemu-system-x86_64'
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { copyFile, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { buildGuest, fillGuest, type GuestOptions, openGuestLab } from '@dwcp/cli/guest'
+import { buildGuest, fillGuest, type GuestOptions, openGuestLab } from '@dwcp/cli/internal/guest'
 import { corpusFile } from '../../corpora/corpora-folder.js'
 import { toolVersion } from '../../harness/machine.js'
 import { runProgram } from '../../harness/program.js'

@@ -1,4 +1,4 @@
-import type { SimulationOptions } from '@dwcp/wasm'
+import type { SimulationOptions } from '@dwcp/wasm/internal'
 import type { Contender, Measurement } from '../../harness/suite.js'
 import { type FleetOptions, openFleet } from './fleet.js'
 

@@ -1,5 +1,5 @@
 import type { Address } from '@dwcp/interface'
-import type { SimulationOptions } from '@dwcp/wasm'
+import type { SimulationOptions } from '@dwcp/wasm/internal'
 
 /**
  * How a node moves workloads, in the order of the names: by @dwcp/core as it is, with one encoding for the link's class, under

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { simulation } from '@dwcp/core/samples'
-import { SIMULATION_CHECK_PAGES, type SimulationOptions } from '@dwcp/wasm'
+import { SIMULATION_CHECK_PAGES, type SimulationOptions } from '@dwcp/wasm/internal'
 
 type Ask = (payload: Uint8Array) => Promise<Uint8Array>
 

@@ -1,5 +1,5 @@
 import type { Address } from '@dwcp/interface'
-import type { SimulationOptions } from '@dwcp/wasm'
+import type { SimulationOptions } from '@dwcp/wasm/internal'
 import { startPeer } from '../../harness/process.js'
 import type { Case, Contender, Measurement, OpenCase } from '../../harness/suite.js'
 import { holdMemory, TOUCH_METRICS } from '../machines/held-memory.js'

@@ -1,4 +1,4 @@
-import { type ClusterReplay, replayCluster, replayOptimum, type UtilisationPolicy } from '@dwcp/core/placement'
+import { type ClusterReplay, replayCluster, replayOptimum, type UtilisationPolicy } from '@dwcp/core/internal/placement'
 import type { Case, Contender, Measurement } from '../../harness/suite.js'
 import { clusterNodes, clusterTasks } from './recorded.js'
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { GuestLab } from '@dwcp/cli/guest'
+import type { GuestLab } from '@dwcp/cli/internal/guest'
 import type { MigrationReport } from '@dwcp/core'
 import type { Address } from '@dwcp/interface'
 import type { WanLab } from '../../wanlab/lab.js'

@@ -2,7 +2,7 @@
 import { Agent, request } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { kv } from '@dwcp/core'
+import { kv } from '@dwcp/core/samples'
 import { answerParent } from '../../harness/process.js'
 import { quantileOf } from '../../harness/statistics.js'
 

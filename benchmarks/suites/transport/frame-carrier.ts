@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import type { TlsCredentials } from '@dwcp/interface'
-import { type FrameStream, openFrameStream, releaseBody, type StreamSecrets, streamSecrets } from '@dwcp/native-rdma/stream'
+import { type FrameStream, openFrameStream, releaseBody, type StreamSecrets, streamSecrets } from '@dwcp/native-rdma/internal/stream'
 import { type Carrier, type ListenSettings, pattern } from './carrier.js'
 
 const TYPE = { length: 1, chunk: 4, done: 2 } as const

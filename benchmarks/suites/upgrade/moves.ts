@@ -1,5 +1,5 @@
 import type { MigrationReport } from '@dwcp/core'
-import type { SimulationOptions } from '@dwcp/wasm'
+import type { SimulationOptions } from '@dwcp/wasm/internal'
 import type { Case, Contender, Measurement, Metric } from '../../harness/suite.js'
 import type { WanLab } from '../../wanlab/lab.js'
 import type { WanSettings } from '../../wanlab/settings.js'

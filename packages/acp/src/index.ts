@@ -1,5 +1,4 @@
 /** The package's exports: a log that a group of nodes keeps with Raft or PBFT, and what is built on it. */
-
 export type { EtcdOptions } from './etcd/endpoints.js'
 export type { CheckOf, CommandCheck } from './group/command-check.js'
 export type { GroupOptions } from './group/epochs/group-options.js'
@@ -12,7 +11,7 @@ export type { AccessRule, KvSettings } from './kv/access.js'
 export type { KvKept } from './kv/backup.js'
 export type { Condition } from './kv/command.js'
 export type { KvStatus } from './kv/engine.js'
-export { type Kv, type KvOptions, type RangeOptions, type ReadOptions, type TransactionStep } from './kv/kv.js'
+export type { Kv, KvOptions, RangeOptions, ReadOptions, TransactionStep } from './kv/kv.js'
 export type { KvErrorCode } from './kv/kv-error.js'
 export type { Lease, LeaseOptions } from './kv/lease.js'
 export type { Lock, LockOptions } from './kv/lock.js'
@@ -27,16 +26,5 @@ export type { ConfigurationErrorCode, ConfigurationState } from './raft/configur
 export type { Term } from './raft/entry.js'
 export type { Index, MemberId } from './raft/quorum.js'
 export { openLmdbWal } from './wal/lmdb-wal.js'
-export { createMemoryWal, type MemoryLog, type MemoryWalDisk } from './wal/memory-wal.js'
 export { openWal, type WalOptions } from './wal/open-wal.js'
-export type {
-  LogEntry,
-  LogId,
-  LogSnapshot,
-  LogWrite,
-  RecoveredLog,
-  StoredState,
-  Wal,
-  WalErrorCode,
-  WalLog,
-} from './wal/wal.js'
+export type { LogEntry, LogId, LogSnapshot, LogWrite, RecoveredLog, StoredState, Wal, WalErrorCode, WalLog } from './wal/wal.js'

@@ -1,7 +1,7 @@
 import { createMemoryNetwork } from '@dwcp/compliance'
 import { NO_COUNT, NO_DELAY, NO_OBJECT, NO_STRING, unrefused } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import * as acp from '../src/index.ts'
+import * as acp from '../src/internal.ts'
 import { startMembership } from '../src/swim.ts'
 import { Journal } from './group/journal.ts'
 

@@ -16,7 +16,7 @@ import {
   TIMER_MS_MAX,
   withMethods,
 } from '@dwcp/base'
-import { TRAFFIC_CLASSES } from '@dwcp/interface'
+import { TRAFFIC_CLASSES } from '@dwcp/interface/internal'
 
 const each = (check: Check, ...names: readonly string[]): [string, Check][] => names.map((name) => [name, check])
 

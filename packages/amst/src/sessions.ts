@@ -1,10 +1,8 @@
 /** The part that a running node needs. It leaves out the transfer of file trees, which would take memory in each idle node. */
-
-export { DIRECT_CARRIERS, type DirectCarrierKind } from './carriers/carrier.js'
+export type { DirectCarrierKind } from './carriers/carrier.js'
 export { connect } from './connect/connect.js'
 export type { ConnectOptions } from './connect/connect-options.js'
 export { type Enroll, type EnrollmentOptions, requestEnrollment } from './connect/enrollment.js'
-export { DEFAULT_LIMITS } from './limits.js'
 export { keyExchangeOptions } from './protocol/key-exchange.js'
 export { defaultSecurity } from './protocol/user-key.js'
 export type { Session } from './session/session-types.js'

@@ -1,4 +1,4 @@
-import { type Clock, type Random, systemClock } from '@dwcp/interface'
+import { type Clock, type Random, systemClock } from '@dwcp/interface/internal'
 import { sleepUntilAborted } from './sleep.js'
 
 export interface BackoffOptions {

@@ -1,4 +1,4 @@
-import type { Problem } from '@dwcp/core'
+import type { Problem } from '@dwcp/core/internal'
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { formatCount } from '../src/terminal/units.js'

@@ -1,5 +1,3 @@
-export { type BuildGuestOptions, buildGuest } from './demo/guest/build-guest.js'
-export { fillGuest, type GuestClient, type GuestClientOptions, startGuestClient } from './demo/guest/guest-client.js'
+export { buildGuest } from './demo/guest/build-guest.js'
+export { fillGuest, type GuestClient, startGuestClient } from './demo/guest/guest-client.js'
 export { type GuestDefinition, type GuestLab, type GuestOptions, openGuestLab } from './demo/guest/guest-lab.js'
-export type { GuestNetwork } from './demo/guest/guest-network.js'
-export type { ShellOptions } from './demo/guest/guest-shell.js'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { AuditEvidence } from '@dwcp/control'
+import type { AuditEvidence } from '@dwcp/control/internal'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { run } from './command-line.ts'
 import { LONG, openHome, startIn } from './durable-nodes.ts'

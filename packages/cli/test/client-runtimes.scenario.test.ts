@@ -76,7 +76,8 @@ for (const [command = '', ...flags] of [['node'], ['bun', '--no-install'], ['den
 test.skipIf(!hasChromium)('it manages a fleet from a page at the origin of the API, without a bundler', async () => {
   await using browser = await launchChromium()
   const page = await browser.newPage()
-  const body = '<script type="importmap">{ "imports": { "@dwcp/interface": "/files/interface/index.js" } }</script>'
+  const imports = { '@dwcp/interface': '/files/interface/index.js', '@dwcp/interface/internal': '/files/interface/internal.js' }
+  const body = `<script type="importmap">${JSON.stringify({ imports })}</script>`
   await page.route(`${url}/files/**`, (route) => {
     const [folder = '', file] = new URL(route.request().url()).pathname.split('/').slice(2)
     return route.fulfill(file === undefined ? { body, contentType: 'text/html' } : { path: join(distOf(folder), file) })

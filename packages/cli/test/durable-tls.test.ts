@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { kv } from '@dwcp/core'
+import { kv } from '@dwcp/core/samples'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { lastObject, run } from './command-line.ts'

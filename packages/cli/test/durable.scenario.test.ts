@@ -1,6 +1,6 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { simulation, workloadPath } from '@dwcp/core'
+import { simulation, workloadPath } from '@dwcp/core/samples'
 import { reservePort } from '@dwcp/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { run } from './command-line.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { hasIdentity } from '@dwcp/core'
+import { hasIdentity } from '@dwcp/core/security'
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { firstMembersOf } from '../src/commands/kube/pod-identity.ts'

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { enroll, foundCluster, installBundle, openIdentity, openTrustStore, startNode } from '@dwcp/core'
+import { startNode } from '@dwcp/core'
+import { enroll, foundCluster, installBundle, openIdentity, openTrustStore } from '@dwcp/core/security'
 import { expect, onTestFinished, test } from 'vitest'
 
 /** Loaded files, and the sources in them, by what they are for. */

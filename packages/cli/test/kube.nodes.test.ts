@@ -5,7 +5,7 @@ import { createServer, type RequestListener, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { hasAuthority, openTrustStore } from '@dwcp/core'
+import { hasAuthority, openTrustStore } from '@dwcp/core/security'
 import { listen } from '@dwcp/core/transfer'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { serveExtender } from '../src/commands/kube/extender.ts'

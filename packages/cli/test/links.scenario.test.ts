@@ -5,18 +5,9 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventuallyWithin } from '@dwcp/compliance'
-import {
-  type DwcpNode,
-  enroll,
-  foundCluster,
-  installBundle,
-  type NodeOptions,
-  openIdentity,
-  openTrustStore,
-  revokeMember,
-  startNode,
-} from '@dwcp/core'
+import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
 import { loadWorkload } from '@dwcp/core/samples'
+import { enroll, foundCluster, installBundle, openIdentity, openTrustStore, revokeMember } from '@dwcp/core/security'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { openMonitor } from '@dwcp/telemetry'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'

@@ -1,8 +1,9 @@
 // Nodes run in this process, and the commands reach them by their control sockets. recovery.scenario.test.ts of @dwcp/sim has more.
 import { join } from 'node:path'
 import { startControl } from '@dwcp/control'
-import { type DwcpNode, kv, loadWorkload, type NodeOptions, startNode } from '@dwcp/core'
+import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
 import { inspectHost } from '@dwcp/core/machines'
+import { kv, loadWorkload } from '@dwcp/core/samples'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Run, run } from './command-line.ts'

@@ -5,7 +5,8 @@ import { createReadStream, mkdirSync, readdirSync, readFileSync, rmSync, statSyn
 import type * as os from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { type DwcpNode, loadWorkload, startNode } from '@dwcp/core'
+import { type DwcpNode, startNode } from '@dwcp/core'
+import { loadWorkload } from '@dwcp/core/samples'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { lastObject, run } from './command-line.ts'
 

@@ -86,7 +86,8 @@ export function twoBuilds(released: string): TwoBuilds {
   async function ask(build: Build, address: string, key: string, value?: string): Promise<string> {
     const core = pathToFileURL(join(folders[build], 'packages', 'dwcp', 'dist', 'index.js'))
     const program = `
-    import { connectClient, kv } from ${JSON.stringify(core)}
+    import { connectClient } from ${JSON.stringify(core)}
+    import { kv } from ${JSON.stringify(new URL('samples.js', core))}
     const [address, key, value] = process.argv.slice(1)
     const client = await connectClient({ nodes: [address], plaintext: true })
     if (value !== undefined) await client.request('store', kv.put(key, Buffer.from(value)))

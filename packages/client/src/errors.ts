@@ -1,5 +1,5 @@
 import { asError, codeOf, detailsOf, similarWord } from '@dwcp/base'
-import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
+import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface/internal'
 import type { CodeWithReason, ErrorReason, NodeErrorCode } from './described.js'
 
 /** The code of each error that a client throws. A node of a later version may have further ones. */

@@ -1,6 +1,6 @@
 // What other packages of DWCP make their clients of. Applications need only the main entry.
-export { type Api, type ApiPolicy, type ApiRequest, type Exchange, openApi } from './api.js'
-export { callOperation, type OperationRequest } from './api-calls.js'
+export { openApi } from './api.js'
+export { callOperation } from './api-calls.js'
 export { callsOver, type Transport } from './call.js'
 export { checkOptions, isClosing, noAnswer } from './errors.js'
 export { fleetClientOver } from './fleet-client.js'

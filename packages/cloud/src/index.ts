@@ -1,6 +1,4 @@
-export type { CostReport } from './cost.js'
 export type { CloudErrorCode } from './errors.js'
-export type { CostShare } from './plan/bill.js'
 export { planPools } from './plan/plan-pools.js'
 export type { Listing, PoolAction, PoolsPlan, PoolsView } from './plan/plan-types.js'
 export type { Backoff, Order } from './plan/records.js'

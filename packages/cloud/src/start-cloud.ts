@@ -14,8 +14,9 @@ import {
   writeAddress,
 } from '@dwcp/base'
 import { bytesIn, type Control, type PoolSite } from '@dwcp/control'
-import { type DwcpNode, openTrustStore, revokeMember } from '@dwcp/core'
-import { type Clock, DwcpError, type Logger, type MachineProvider, POOL_LABEL, systemClock } from '@dwcp/interface'
+import type { DwcpNode } from '@dwcp/core'
+import { openTrustStore, revokeMember } from '@dwcp/core/security'
+import { type Clock, DwcpError, type Logger, type MachineProvider, POOL_LABEL, systemClock } from '@dwcp/interface/internal'
 import { costOperations } from './cost.js'
 import { JOIN_MS } from './plan/plan-pools.js'
 import { type Order, ordersIn } from './plan/records.js'

@@ -204,7 +204,7 @@ export class ControlClient {
       onUpload?.(answer.receivedBytes, image.lengthBytes)
       return answer
     }
-    await (await import('@dwcp/core/machines')).uploadImage(image, call, { isDisk })
+    await (await import('@dwcp/core/internal/machines')).uploadImage(image, call, { isDisk })
   }
 
   #call<Result>(name: string, args: object, options?: WaitOptions): Promise<Result>

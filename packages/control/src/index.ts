@@ -1,7 +1,4 @@
-export type { AuditCheck, AuditEvidence } from './audit/report.js'
 export { type RestoreAuthorityOptions, restoreAuthority } from './backup/authority.js'
-export type { InPlaceReport } from './backup/backups.js'
-export type { BackupReport } from './backup/report.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
 export {
   type ApplyOptions,
@@ -13,7 +10,6 @@ export {
   type WaitOptions,
 } from './control-client.js'
 export type { ControlErrorCode } from './errors.js'
-export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
 export type { LoopState } from './loop/observe.js'
 export type { StoreUse } from './loop/problems.js'
@@ -41,23 +37,24 @@ export type {
 } from './plan/plan-types.js'
 export type { SpecDifference } from './specs/differences.js'
 export { readSpecs } from './specs/read-specs.js'
-export type {
-  BackupSpec,
-  HealthSpec,
-  NodeSpec,
-  PeerPrices,
-  PeerQuota,
-  PeerSpec,
-  PoolMachine,
-  PoolSite,
-  PoolSpec,
-  Quota,
-  Spec,
-  SpecResources,
-  TenantSpec,
-  WorkloadSpec,
+export {
+  type BackupSpec,
+  bytesIn,
+  type HealthSpec,
+  millisecondsIn,
+  type NodeSpec,
+  type PeerPrices,
+  type PeerQuota,
+  type PeerSpec,
+  type PoolMachine,
+  type PoolSite,
+  type PoolSpec,
+  type Quota,
+  type Spec,
+  type SpecResources,
+  type TenantSpec,
+  type WorkloadSpec,
 } from './specs/spec.js'
-export { bytesIn, millisecondsIn, namesOf } from './specs/spec.js'
 export type { AuditEntry, AuditRecord, AuditReport } from './store/audit-log.js'
 export type { BackupStats, ScheduleStats } from './store/backup-outcomes.js'
 export { type BorderNote, type BorderRecord, type Borders, PeerOfferSchema } from './store/peers.js'

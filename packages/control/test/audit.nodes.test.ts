@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { enroll, foundCluster, installBundle, type NodeOptions, openIdentity, openTrustStore } from '@dwcp/core'
+import type { NodeOptions } from '@dwcp/core'
+import { enroll, foundCluster, installBundle, openIdentity, openTrustStore } from '@dwcp/core/security'
 import { systemClock } from '@dwcp/interface'
 import { ManualClock } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import type { AuditEvidence, BackupReport } from '../src/index.ts'
+import type { AuditEvidence, BackupReport } from '../src/internal.ts'
 import { counter } from './counter.ts'
 import { Members, type TestMember } from './members.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import type { AuditRecord, BackupReport } from '../src/index.ts'
+import type { AuditRecord, BackupReport } from '../src/internal.ts'
 import { Members } from './members.ts'
 
 const LONG = { timeout: 180_000 }

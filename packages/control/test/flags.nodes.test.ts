@@ -1,8 +1,8 @@
 import { eventually } from '@dwcp/compliance'
-import type { FleetFlags } from '@dwcp/core'
+import type { FleetFlags } from '@dwcp/core/internal'
 import { loadWorkload } from '@dwcp/core/samples'
 import { expect, test } from 'vitest'
-import type { Rollout } from '../src/index.ts'
+import type { Rollout } from '../src/internal.ts'
 import { decisions, Members, type TestMember } from './members.ts'
 
 // The buckets of a, b and c are 20, 77 and 58.

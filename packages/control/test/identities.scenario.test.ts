@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type Manifest, sealManifest } from '../src/backup/manifest.ts'
-import type { BackupReport, Spec } from '../src/index.ts'
+import type { BackupReport, Spec } from '../src/internal.ts'
 import { COUNT, counter } from './counter.ts'
 import { decisions, Members, stateOf, type TestMember } from './members.ts'
 

@@ -1,5 +1,5 @@
 // The real planner releases versions of an image to a machine that may turn off. Each look of the loop is made by a new leader.
-import { encodeEnding } from '@dwcp/interface'
+import { encodeEnding } from '@dwcp/interface/internal'
 import { expect, test } from 'vitest'
 import { type Action, type Memo, type ObservedWorkload, plan, type WorkloadSpec } from '../src/index.ts'
 import { memoAfter, releaseTakenBack } from '../src/plan/outcome.ts'

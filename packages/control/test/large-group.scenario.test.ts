@@ -1,5 +1,5 @@
 import { eventually } from '@dwcp/compliance'
-import { loadWorkload } from '@dwcp/core'
+import { loadWorkload } from '@dwcp/core/samples'
 import { systemClock } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { createAuthority } from '@dwcp/core'
+import { createAuthority } from '@dwcp/core/security'
 import { systemClock } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE } from '@dwcp/sim'

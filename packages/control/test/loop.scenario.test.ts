@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { encodeEnding } from '@dwcp/interface'
+import { encodeEnding } from '@dwcp/interface/internal'
 import { expect, test } from 'vitest'
 import { readSpecs, type WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, FINISH, GROW, TRAP } from './counter.ts'

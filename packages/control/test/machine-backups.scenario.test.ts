@@ -3,7 +3,7 @@ import { createReadStream, existsSync, readdirSync, readFileSync, rmSync, writeF
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import type { BackupReport } from '../src/index.ts'
+import type { BackupReport } from '../src/internal.ts'
 import { call, type Host, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members, stateOf } from './members.ts'
 

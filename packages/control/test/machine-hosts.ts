@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { killQemusIn } from '@dwcp/compliance'
 import type { NodeOptions } from '@dwcp/core'
-import { inspectHost, machineDirectory } from '@dwcp/core/machines'
+import { inspectHost, machineDirectory } from '@dwcp/core/internal/machines'
 import { onTestFinished, type TestOptions } from 'vitest'
-import type { BackupReport } from '../src/index.ts'
+import type { BackupReport } from '../src/internal.ts'
 import type { Members, TestMember } from './members.ts'
 
 export const OPTIONS: TestOptions = { timeout: 240_000, skip: !!(await inspectHost()).problem }

@@ -4,7 +4,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import type { BackupReport } from '../src/index.ts'
+import type { BackupReport } from '../src/internal.ts'
 import { call, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members } from './members.ts'
 

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, writeFile
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { expect, test, vi } from 'vitest'
-import type { InPlaceReport } from '../src/index.ts'
+import type { InPlaceReport } from '../src/internal.ts'
 import { call, type Host, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members, stateOf } from './members.ts'
 

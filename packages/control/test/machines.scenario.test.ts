@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { inspectHost, machineDirectory } from '@dwcp/core/machines'
+import { inspectHost, machineDirectory } from '@dwcp/core/internal/machines'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Members, stateOf } from './members.ts'
 

@@ -3,7 +3,7 @@ import { createReadStream, readdirSync, readFileSync, rmSync, writeFileSync } fr
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { kv, loadWorkload } from '@dwcp/core'
+import { kv, loadWorkload } from '@dwcp/core/samples'
 import { expect, test, vi } from 'vitest'
 import { call, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members, type TestMember } from './members.ts'

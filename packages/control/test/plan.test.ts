@@ -1,4 +1,4 @@
-import { DwcpError, encodeEnding } from '@dwcp/interface'
+import { DwcpError, encodeEnding } from '@dwcp/interface/internal'
 import { createWorld, explore, type SimNode, weather } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import {

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { kv, loadWorkload } from '@dwcp/core'
+import { kv, loadWorkload } from '@dwcp/core/samples'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { ControlClient, type InPlaceReport } from '../src/index.ts'
+import { ControlClient, type InPlaceReport } from '../src/internal.ts'
 import { COUNT, counter } from './counter.ts'
 import { decisions, Members, type TestMember } from './members.ts'
 

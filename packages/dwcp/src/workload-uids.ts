@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { disposable, Notifier, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import { DURABLE_LINEAGE } from '@dwcp/migration/host'
+import { DURABLE_LINEAGE } from '@dwcp/migration/internal/host'
 import { setBounded } from './links/bounded-map.js'
 
 /** What an order says of the workload that it means. */

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { loadWorkload } from '../src/entries/samples.ts'
-import { type DwcpNode, kv, type NodeOptions, startNode } from '../src/index.ts'
+import { kv, loadWorkload } from '../src/entries/samples.ts'
+import { type DwcpNode, type NodeOptions, startNode } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 
 const hasAddon = process.platform === 'linux' && existsSync(new URL('../../native-rdma/build/Release/dwcp_native.node', import.meta.url))

@@ -2,7 +2,15 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { enroll, foundCluster, installBundle, type NodeIdentity, type NodeTrust, openIdentity, openTrustStore } from '../src/index.ts'
+import {
+  enroll,
+  foundCluster,
+  installBundle,
+  type NodeIdentity,
+  type NodeTrust,
+  openIdentity,
+  openTrustStore,
+} from '../src/entries/security.ts'
 
 export interface ClusterMember {
   readonly home: string

@@ -1,5 +1,5 @@
 // Counts what the real pipes of a test carry. A test file puts it in place with `vi.mock`.
-import type * as Pipes from '@dwcp/native-rdma/pipe'
+import type * as Pipes from '@dwcp/native-rdma/internal/pipe'
 import { beforeEach } from 'vitest'
 
 const FRESH = { copies: 0, copiedBytes: 0, receivedBytes: 0, failsToReceive: false }

@@ -2,7 +2,8 @@ import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { connectClient, HashChainVerifier, hashChain } from '../src/index.ts'
+import { HashChainVerifier, hashChain } from '../src/entries/samples.ts'
+import { connectClient } from '../src/index.ts'
 import { NodeFleet } from './node-fleet.ts'
 
 /** The number of migrations. V8 needs about 100 to compile its code; a leak of a few bytes each shows only after thousands. */

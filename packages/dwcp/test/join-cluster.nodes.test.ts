@@ -6,7 +6,8 @@ import { connect as connectTls, createServer, type TLSSocket } from 'node:tls'
 import { connect, listen, requestEnrollment, type Server } from '@dwcp/amst'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { enroll, foundCluster, joinCluster, openIdentity, openTrustStore, revokeMember, rotateAuthority, startNode } from '../src/index.ts'
+import { enroll, foundCluster, openIdentity, openTrustStore, revokeMember, rotateAuthority } from '../src/entries/security.ts'
+import { joinCluster, startNode } from '../src/index.ts'
 
 interface Operator {
   readonly home: string

@@ -5,6 +5,7 @@ import { connect } from '@dwcp/amst'
 import { credentialWarnings } from '@dwcp/base'
 import { type Clock, silentLogger, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import * as security from '../src/entries/security.ts'
 import * as core from '../src/index.ts'
 
 const DAY_MS = 86_400_000
@@ -18,17 +19,17 @@ async function clusterOf(offMs: number, ...names: readonly string[]): Promise<(n
   onTestFinished(() => rm(root, { recursive: true, force: true }))
   const at = (name: string): string => join(root, name)
   const clock = offBy(offMs)
-  await core.foundCluster(at('op'), { cluster: 'lab', nodeId: 'op', clock })
+  await security.foundCluster(at('op'), { cluster: 'lab', nodeId: 'op', clock })
   for (const nodeId of names) {
-    using identity = await core.openIdentity(at(nodeId), { nodeId })
-    await core.installBundle(at(nodeId), (await core.enroll(at('op'), await identity.request(), { clock })).bundle, { clock })
+    using identity = await security.openIdentity(at(nodeId), { nodeId })
+    await security.installBundle(at(nodeId), (await security.enroll(at('op'), await identity.request(), { clock })).bundle, { clock })
   }
   return at
 }
 
 async function start(home: string, more: Partial<core.NodeOptions> = {}): Promise<core.DwcpNode & { readonly log: string[] }> {
-  const tls = await core.openIdentity(home)
-  const trust = await core.openTrustStore(home)
+  const tls = await security.openIdentity(home)
+  const trust = await security.openTrustStore(home)
   const log = new Array<string>()
   const warn = ({ error }: { error?: unknown }, message: string): void => void log.push(`${message} ${String(error)}`)
   const node = await core.startNode({
@@ -61,10 +62,10 @@ test.each([
 
 test('a late member finds the second holder through a node without the authority', { timeout: 30_000 }, async () => {
   const at = await clusterOf(-8 * DAY_MS, 'a', 'b', 'holder')
-  using trust = await core.openTrustStore(at('op'))
-  using ofA = await core.openTrustStore(at('a'))
+  using trust = await security.openTrustStore(at('op'))
+  using ofA = await security.openTrustStore(at('a'))
   await ofA.accept(trust.statements())
-  await core.acceptAuthority(at('holder'), await core.shareAuthority(at('op'), 'holder'))
+  await security.acceptAuthority(at('holder'), await security.shareAuthority(at('op'), 'holder'))
   const holder = await start(at('holder'))
   const a = await start(at('a'), { join: [holder.address] })
   const b = await start(at('b'), { join: [a.address] })
@@ -81,11 +82,11 @@ test('a node that nobody renews says so in its log and in the health of its flee
 
 test('an expired key can only renew, a revoked one cannot, and a wrong clock is named at both ends', async () => {
   const at = await clusterOf(-8 * DAY_MS, 'a', 'gone', 'leaked')
-  await core.revokeMember(at('op'), 'gone')
-  const authority = await core.openAuthority(at('op'))
+  await security.revokeMember(at('op'), 'gone')
+  const authority = await security.openAuthority(at('op'))
   await authority.revoke({ serial: authority.issued().at(-1)?.serial ?? '' })
   const op = await start(at('op'))
-  using tls = await core.openIdentity(at('a'))
+  using tls = await security.openIdentity(at('a'))
   await vi.waitFor(
     () => expect(connect(op.address, { nodeId: 'a', tls })).rejects.toThrow("caller's certificate has expired by the clock"),
     POLL,
@@ -97,16 +98,16 @@ test('an expired key can only renew, a revoked one cannot, and a wrong clock is 
   expect(op.log.join('\n')).toContain('the clock of a is 3 hours behind this one')
 
   // A join that is refused leaves no identity, so another name can be chosen.
-  using trust = await core.openTrustStore(at('op'))
+  using trust = await security.openTrustStore(at('op'))
   await expect(core.joinCluster(at('new'), `${(await trust.invite()).token}x`, op.address)).rejects.toMatchObject({
     code: 'ERR_SECURITY_TOKEN',
   })
-  expect(core.hasIdentity(at('new'))).toBe(false)
+  expect(security.hasIdentity(at('new'))).toBe(false)
 })
 
 test('a node warns before its certificate and its authority end, and when they are out of date', async () => {
   const at = await clusterOf(0)
-  using tls = await core.openIdentity(at('op'))
+  using tls = await security.openIdentity(at('op'))
   const saidAfter = (days: number): string[] => credentialWarnings({ tls }, Date.now() + days * DAY_MS).map(({ message }) => message)
   expect(saidAfter(5)).toEqual([])
   expect(saidAfter(6)).toEqual([expect.stringMatching(/this node ends on \d{4}-/)])

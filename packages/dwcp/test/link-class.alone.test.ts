@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { loadWorkload, startNode } from '../src/index.ts'
+import { loadWorkload } from '../src/entries/samples.ts'
+import { startNode } from '../src/index.ts'
 
 test('the links of a node are named by what was measured: loopback is a datacenter', async () => {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-core-'))

@@ -3,17 +3,9 @@ import { join } from 'node:path'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
 import { type ByteSource, type PeerTrust, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import {
-  type DwcpNode,
-  enroll,
-  formatAddress,
-  loadWorkload,
-  type NodeOptions,
-  openIdentity,
-  revokeMember,
-  rotateAuthority,
-  startNode,
-} from '../src/index.ts'
+import { loadWorkload } from '../src/entries/samples.ts'
+import { enroll, openIdentity, revokeMember, rotateAuthority } from '../src/entries/security.ts'
+import { type DwcpNode, formatAddress, type NodeOptions, startNode } from '../src/index.ts'
 import type { Health } from '../src/workloads/health-types.ts'
 import { type ClusterMember, createCluster } from './cluster.ts'
 

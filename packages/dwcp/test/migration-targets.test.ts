@@ -1,6 +1,7 @@
 import { DwcpError } from '@dwcp/interface'
 import { expect, test } from 'vitest'
-import { type FleetMigrationReport, loadWorkload, type MigrationTarget } from '../src/index.ts'
+import { loadWorkload } from '../src/entries/samples.ts'
+import type { FleetMigrationReport, MigrationTarget } from '../src/index.ts'
 import { TestNodes } from './fleet/nodes.ts'
 
 const reportOf = (workload: string, to: string): FleetMigrationReport => ({

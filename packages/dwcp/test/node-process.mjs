@@ -4,7 +4,8 @@
 import { openSync, readFileSync, writeSync } from 'node:fs'
 import { setImmediate as turn, setTimeout as wait } from 'node:timers/promises'
 import { answerParent } from '@dwcp/sim/process'
-import { loadWorkload, startNode } from '../dist/index.js'
+import { startNode } from '../dist/index.js'
+import { loadWorkload } from '../dist/samples.js'
 
 /** The file for signals and changes of state. Slices, of which there are many, have a file of their own. */
 let events

@@ -8,14 +8,11 @@ import { pipeline } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDwcpError } from '@dwcp/interface'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { HashChainVerifier, hashChain, kv, loadWorkload } from '../src/entries/samples.ts'
 import {
   connectClient,
   type DwcpNode,
   formatAddress,
-  HashChainVerifier,
-  hashChain,
-  kv,
-  loadWorkload,
   type NodeChange,
   type NodeOptions,
   startNode,

@@ -11,7 +11,7 @@ import {
   type NodeOptions,
   type OperationChange,
   type OperationTrace,
-} from '../src/index.ts'
+} from '../src/internal.ts'
 import { createCluster } from './cluster.ts'
 import { COUNT, counting, TRAP } from './durable/counting-program.ts'
 import { acquainted, places, states, TestNodes } from './fleet/nodes.ts'

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { connectClient, formatAddress, kv, loadWorkload, startNode } from '../src/index.ts'
+import { kv, loadWorkload } from '../src/entries/samples.ts'
+import { connectClient, formatAddress, startNode } from '../src/index.ts'
 
 test('clients are not listed as links, and nodes that close in order warn of nothing', async () => {
   const home = await mkdtemp(join(tmpdir(), 'dwcp-close-'))

@@ -1,4 +1,5 @@
-import { HashChainVerifier, hashChain, kv, type WorkloadClient } from '../src/index.ts'
+import { HashChainVerifier, hashChain, kv } from '../src/entries/samples.ts'
+import type { WorkloadClient } from '../src/index.ts'
 
 export type Program = 'hash-chain' | 'kv'
 

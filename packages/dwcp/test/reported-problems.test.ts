@@ -1,6 +1,6 @@
 import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import type { DwcpNode, Health, ReportedProblem } from '../src/index.ts'
+import type { DwcpNode, Health, ReportedProblem } from '../src/internal.ts'
 import { TestNodes } from './fleet/nodes.ts'
 
 const problemsOf = async (node: DwcpNode, operation: string): Promise<Health['problems']> =>

@@ -2,7 +2,8 @@ import { join } from 'node:path'
 import { type Signer, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeSigner } from '../src/certificates/node-signer.ts'
-import { type DwcpNode, revokeMember, startNode } from '../src/index.ts'
+import { revokeMember } from '../src/entries/security.ts'
+import { type DwcpNode, startNode } from '../src/index.ts'
 import { type ClusterMember, createCluster } from './cluster.ts'
 
 const WEEK_MS = 7 * 86_400_000

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { connect as connectTls } from 'node:tls'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { enroll, installBundle, revokeMember } from '../src/entries/security.ts'
 import { connect, keepSessionMembership, listen, type Server, type Session, type SessionMembership } from '../src/entries/transfer.ts'
-import { enroll, installBundle, revokeMember } from '../src/index.ts'
 import { type ClusterMember, createCluster } from './cluster.ts'
 
 const DAY_MS = 24 * 3600 * 1000

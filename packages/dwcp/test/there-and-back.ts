@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { type DwcpNode, loadWorkload, type MigrationReport, type NodeOptions, simulation, startNode } from '../src/index.ts'
+import { loadWorkload, simulation } from '../src/entries/samples.ts'
+import { type DwcpNode, type MigrationReport, type NodeOptions, startNode } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 
 /** A memory of 16 MiB, a sixteenth of which changes all the time. */

@@ -1,19 +1,8 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import {
-  connectClient,
-  type DwcpNode,
-  enroll,
-  HashChainVerifier,
-  hashChain,
-  installBundle,
-  loadWorkload,
-  openAuthority,
-  openIdentity,
-  openTrustStore,
-  revokeMember,
-  startNode,
-} from '../src/index.ts'
+import { HashChainVerifier, hashChain, loadWorkload } from '../src/entries/samples.ts'
+import { enroll, installBundle, openAuthority, openIdentity, openTrustStore, revokeMember } from '../src/entries/security.ts'
+import { connectClient, type DwcpNode, startNode } from '../src/index.ts'
 import { type ClusterMember, createAcquaintedCluster } from './cluster.ts'
 
 async function node({ home, identity, trust }: ClusterMember): Promise<DwcpNode> {

@@ -1,4 +1,4 @@
-import { namesOf, type PeerOffer, PeerOfferSchema, type PeerSpec } from '@dwcp/control'
+import { namesOf, type PeerOffer, PeerOfferSchema, type PeerSpec } from '@dwcp/control/internal'
 import * as v from 'valibot'
 import type { Parts } from './parts.js'
 import { STATEMENTS_MAX } from './peer-trust.js'

@@ -1,7 +1,7 @@
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { get } from 'node:https'
-import { DwcpError, type DwcpNode, defineOperation, ROLES, type Role } from '@dwcp/core'
+import { DwcpError, type DwcpNode, defineOperation, ROLES, type Role } from '@dwcp/core/internal'
 import { kv } from '@dwcp/core/samples'
 import { ManualClock } from '@dwcp/sim'
 import { Validator } from '@seriousme/openapi-schema-validator'

@@ -1,6 +1,5 @@
-export { type Choice, type ChooserOptions, MethodChooser, type Question } from './choice/chooser.js'
-export type { Place } from './choice/correction.js'
-export { type Cost, type CostFit, type CostModel, finishMs, placeOf, predictCosts, serialMs, termsOf } from './choice/cost-model.js'
+export { MethodChooser } from './choice/chooser.js'
+export { type Cost, type CostFit, type CostModel, finishMs, placeOf, serialMs, termsOf } from './choice/cost-model.js'
 export { allowedMethods, PAGE_METHODS, type PageMethod, withoutOldContent } from './choice/methods.js'
 export { OLD_PAGES_FEATURE, PAGE_FEATURES, PageSampler, type PagesSample, pagesWorthSampling } from './choice/page-features.js'
 export { PAGE_MODEL } from './choice/weights.js'

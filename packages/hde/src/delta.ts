@@ -1,5 +1,5 @@
 export { type BaselineSource, bytesBase, type DeltaBase, fileBase, joinedBase } from './delta/base.js'
-export { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './delta/bounds.js'
+export type { DeltaLimits } from './delta/bounds.js'
 export { createDeltaDecoder, type DeltaDecodeOptions, type DeltaDecoder, type DeltaDecoderOptions } from './delta/decoder.js'
 export {
   createDeltaEncoder,

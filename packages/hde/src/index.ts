@@ -1,15 +1,9 @@
 export type { ChoiceStats, MethodStats } from './choice/live-choice.js'
-export {
-  type ChunkDecoder,
-  type ChunkDecoderOptions,
-  type ChunkLimits,
-  createChunkDecoder,
-  DEFAULT_CHUNK_LIMITS,
-} from './chunks/chunk-decoder.js'
+export { type ChunkDecoder, type ChunkDecoderOptions, type ChunkLimits, createChunkDecoder } from './chunks/chunk-decoder.js'
 export { type ChunkEncoder, type ChunkEncoderOptions, type ChunkHave, createChunkEncoder } from './chunks/chunk-encoder.js'
 export type { ChunkMode, DigestKind } from './chunks/modes.js'
 export { type BaselineSource, bytesBase, type DeltaBase, fileBase, joinedBase } from './delta/base.js'
-export { DEFAULT_DELTA_LIMITS, type DeltaLimits } from './delta/bounds.js'
+export type { DeltaLimits } from './delta/bounds.js'
 export { createDeltaDecoder, type DeltaDecodeOptions, type DeltaDecoder, type DeltaDecoderOptions } from './delta/decoder.js'
 export {
   createDeltaEncoder,
@@ -32,7 +26,7 @@ export {
   encodeDocumentBytes,
   encodeDocuments,
 } from './documents/documents.js'
-export { DEFAULT_DOCUMENT_LIMITS, type DocumentLimits } from './documents/session.js'
+export type { DocumentLimits } from './documents/session.js'
 export type { ChangeValue, JsonValue } from './documents/values.js'
 export type { HdeErrorCode } from './errors.js'
 export type { DocumentSet } from './object/document-set.js'
@@ -48,22 +42,14 @@ export {
 export { createEncoder, type EncodeOptions, type EncoderInput, type EncoderOptions, type ObjectEncoder } from './object/object-encoder.js'
 export type { PageNumbers, PageSet } from './object/page-set.js'
 export type { ObjectEncoderStats, ObjectTier, TierStats } from './object/tier-counters.js'
-export { type CodecOptions, createCodec, DEFAULT_BASELINE_BYTES, type PageCodec } from './state/codec.js'
+export { type CodecOptions, createCodec, type PageCodec } from './state/codec.js'
 export type { AppliedChunk, PageDecoder } from './state/decoder.js'
 export type { PageEncoder } from './state/encoder.js'
 export type { PageEncoderStats } from './state/encoder-counters.js'
-export { DEFAULT_DECODE_LIMITS } from './state/limits.js'
 export type { EncodingProfile } from './state/profiles.js'
 export { openDiskStore } from './store/disk-store.js'
 export { createMemoryStore } from './store/memory-store.js'
-export {
-  type Baseline,
-  type BaselineStore,
-  DEFAULT_STORE_BYTES,
-  type PutOptions,
-  type StoreOptions,
-  type StoreStats,
-} from './store/store.js'
+export type { Baseline, BaselineStore, PutOptions, StoreOptions, StoreStats } from './store/store.js'
 export { v1DiskBaselineId, v1MemoryBaselineId } from './v1/baseline-id.js'
 export { createV1Decoder, type V1Decoder, type V1DecoderOptions } from './v1/decoder.js'
 export type { V1Baseline } from './v1/delta.js'

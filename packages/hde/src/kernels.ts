@@ -1,5 +1,5 @@
-import { codecBackend, loadPageImages, type PageImages } from '@dwcp/native-rdma/codec'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
+import { codecBackend, loadPageImages, type PageImages } from '@dwcp/native-rdma/internal/codec'
 
 /** What encoders and decoders run on. */
 export interface Kernels {

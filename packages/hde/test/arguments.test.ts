@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { silentLogger, systemClock } from '@dwcp/interface'
 import { mishandled, type ValidCall } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import * as hde from '../src/index.ts'
+import * as hde from '../src/internal.ts'
 
 type Functions = Exclude<keyof typeof hde, `DEFAULT_${string}`>
 

@@ -1,6 +1,6 @@
-import { loadPageImages } from '@dwcp/native-rdma/codec'
+import { loadPageImages } from '@dwcp/native-rdma/internal/codec'
 import { expect, test } from 'vitest'
-import { createCodec, DEFAULT_DECODE_LIMITS } from '../src/index.ts'
+import { createCodec, DEFAULT_DECODE_LIMITS } from '../src/internal.ts'
 import { type Kernels, loadKernels } from '../src/kernels.ts'
 import { createCodecOn } from '../src/state/codec.ts'
 import { frames, noise, PAGE_BYTES, pagesOf, pass, prose, range, region, store } from './support.ts'

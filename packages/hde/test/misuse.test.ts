@@ -1,6 +1,6 @@
 import type { StateChunk } from '@dwcp/interface'
 import { expect, test } from 'vitest'
-import { createCodec, DEFAULT_DECODE_LIMITS } from '../src/index.ts'
+import { createCodec, DEFAULT_DECODE_LIMITS } from '../src/internal.ts'
 import { codeOf, frames, noise, PAGE_BYTES, pagesOf, prose, range, region } from './support.ts'
 
 const options = { workload: 'w', regions: [region(16)] }

@@ -1,5 +1,4 @@
 import type { NodeId, TrustDomain } from './identity.js'
-import type { NetworkMode } from './transport.js'
 
 /** The resources that a node has or a task needs. */
 export interface Resources {
@@ -115,15 +114,6 @@ export interface FleetTask {
 export interface ServicePlace {
   readonly service: string
   readonly topology: Topology
-}
-
-/** The measurements of a link between two nodes. */
-export interface FleetLink {
-  readonly from: NodeId
-  readonly to: NodeId
-  readonly rttMs: number
-  readonly bytesPerSecond: number
-  readonly mode: NetworkMode
 }
 
 /** The label of a rented machine. Its value is the name of the pool. */

@@ -2,7 +2,7 @@ import type { FleetNode, FleetTask } from '@dwcp/interface'
 import { mishandled, type ValidCall } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import * as itp from '../src/index.js'
-import * as optimal from '../src/optimal.js'
+import * as optimal from '../src/internal-optimal.js'
 import * as trace from '../src/trace.js'
 import { gpu, node, task } from './made-up.js'
 

@@ -1,7 +1,2 @@
 export type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, LogRecord, StoppedBy, StoredWorkload } from '@dwcp/interface'
-export { hasFileHashes } from '@dwcp/native-rdma/pipe'
 export { type DurableStore, type DurableStoreOptions, type DurableWorkload, openDurableStore } from '@dwcp/wasm/durable'
-export { openPeerPipe } from './engine/peer-pipe.js'
-export type { ReplicatorOptions } from './replication/context.js'
-export { CopyLanes } from './replication/copy-lanes.js'
-export { type ReplicaSetStatus, Replicator } from './replication/replicator.js'

@@ -12,12 +12,8 @@ export {
   type WasmDriverOptions,
   type WasmWorkload,
 } from '@dwcp/wasm'
-export type {
-  DurableArrivalTarget,
-  IncomingWorkload,
-} from './engine/incoming-migration.js'
+export type { DurableArrivalTarget, IncomingWorkload } from './engine/incoming-migration.js'
 export type { Arrival } from './engine/incoming-migrations.js'
-export { checkMigrateOptions, resolveLimits } from './engine/migration-arguments.js'
 export { MIGRATION_LIMITS, type MigrationLimits } from './engine/migration-context.js'
 export type { Whereabouts } from './engine/migration-messages.js'
 export type {
@@ -31,15 +27,8 @@ export type {
   PreparedMove,
 } from './engine/migration-report.js'
 export { createMigrator, type Migrator, type MigratorOptions } from './engine/migrator.js'
-export {
-  createPrecopyPolicy,
-  type PrecopyDecision,
-  type PrecopyPolicyOptions,
-  type RoundMeasurements,
-} from './engine/precopy-policy.js'
 export type { MigrationErrorCode } from './errors.js'
 export type { FormerWorkloads } from './ownership/former-workloads.js'
 export { type Journal, openJournal } from './ownership/journal.js'
 export { createJournalOwnership, type JournalOwnershipOptions } from './ownership/journal-ownership.js'
 export type { OwnershipRecord } from './ownership/ownership-record.js'
-export { DURABLE_LINEAGE } from './ownership/workload-grant.js'

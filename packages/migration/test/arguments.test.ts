@@ -1,7 +1,7 @@
 import * as wasm from '@dwcp/wasm'
 import { expect, test } from 'vitest'
-import { Replicator } from '../src/durable.ts'
-import * as migration from '../src/index.ts'
+import * as migration from '../src/internal.ts'
+import { Replicator } from '../src/internal-durable.ts'
 
 const { createJournalOwnership, createMigrator } = migration
 const wrong = (value: unknown): never => value as never

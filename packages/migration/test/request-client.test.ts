@@ -1,6 +1,6 @@
 import { createRequestClient } from '@dwcp/base/moves'
 import { createMemoryNetwork } from '@dwcp/compliance'
-import { DwcpError, type NodeId, type RequestClient, systemClock } from '@dwcp/interface'
+import { DwcpError, type NodeId, type RequestClient, systemClock } from '@dwcp/interface/internal'
 import { ManualClock } from '@dwcp/sim'
 import { encode } from '@msgpack/msgpack'
 import { afterEach, describe, expect, test } from 'vitest'

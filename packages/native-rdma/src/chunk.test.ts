@@ -2,9 +2,9 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { seeded, stateLike } from '../test/implementations.ts'
 import { addonWith } from './addon/addon.ts'
-import { chunkBackend, cutChunks } from './chunk.ts'
 import { cutChunksJs } from './hash/chunk-js.ts'
 import { loadBlake3, loadHash } from './hash.ts'
+import { chunkBackend, cutChunks } from './internal-chunk.ts'
 
 const SIZES = { leastBytes: 256, averageBytes: 1024, mostBytes: 8192 }
 const sum = (lengths: Uint32Array): number => lengths.reduce((total, length) => total + length, 0)

@@ -13,29 +13,4 @@ export {
   zstdDecompress,
 } from './compression/compress.js'
 export { type DictionaryBackend, dictionaryBackend, zstdCompressWith, zstdDecompressWith, zstdTrain } from './compression/dictionary.js'
-export {
-  applyPageDelta,
-  encodePageDelta,
-  PAGE_KIND_CODES,
-  type PageDeltaApplyOptions,
-  type PageDeltaEncodeOptions,
-  type PageKind,
-  pageDeltaBackend,
-  scanPages,
-} from './pages/page-delta.js'
-export { loadPageImages } from './pages/page-image.js'
-export type {
-  OwnedPages,
-  PackedPages,
-  PackOptions,
-  PageBatch,
-  PageFrame,
-  PageImage,
-  PageImages,
-  PageReader,
-  PageRegion,
-  SampledPages,
-  TakenPages,
-  TakeOptions,
-} from './pages/page-image-types.js'
-export { TAGS_PER_PAGE, tagPages } from './pages/page-tags.js'
+export { applyPageDelta, encodePageDelta, type PageDeltaApplyOptions, type PageDeltaEncodeOptions } from './pages/page-delta.js'

@@ -5,7 +5,7 @@ import { applyStreamsJs } from './delta/delta-apply.ts'
 import { matchStreamsJs } from './delta/delta-match.ts'
 import { deltaReferenceJs } from './delta/delta-reference.ts'
 import { type DeltaStreams, joinStreams, STREAM_NAMES, splitStreams } from './delta/delta-streams.ts'
-import { deltaApply, deltaBackend, deltaMatch, deltaReference } from './delta.ts'
+import { deltaApply, deltaBackend, deltaMatch, deltaReference } from './internal-delta.ts'
 
 /** Deterministic bytes that do not compress. */
 function noise(length: number, seed: number): Uint8Array<ArrayBuffer> {

@@ -1,6 +1,4 @@
 export type { Backend } from './addon/addon.js'
-export { allocateBytes } from './addon/allocate.js'
 export type { NativeErrorCode } from './addon/errors.js'
-export { releaseBody } from './addon/release-body.js'
-export { type DeltaMatchOptions, deltaApply, deltaBackend, deltaMatch, deltaReference } from './delta/delta.js'
+export { type DeltaMatchOptions, deltaApply, deltaMatch } from './delta/delta.js'
 export type { DeltaStreams } from './delta/delta-streams.js'

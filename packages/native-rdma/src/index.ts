@@ -1,6 +1,6 @@
 export type { Backend } from './addon/addon.js'
 export type { NativeErrorCode } from './addon/errors.js'
-export { type ChunkList, type ChunkSizes, type CutChunksOptions, chunkBackend, cutChunks, type DigestKind } from './chunk.js'
+export { type ChunkList, type ChunkSizes, type CutChunksOptions, cutChunks, type DigestKind } from './chunk.js'
 export {
   applyPageDelta,
   codecBackend,
@@ -11,14 +11,8 @@ export {
   type Lz4DecompressOptions,
   lz4Compress,
   lz4Decompress,
-  PAGE_KIND_CODES,
   type PageDeltaApplyOptions,
   type PageDeltaEncodeOptions,
-  type PageKind,
-  pageDeltaBackend,
-  scanPages,
-  TAGS_PER_PAGE,
-  tagPages,
   type ZstdBackend,
   type ZstdCompressOptions,
   type ZstdDecompressOptions,
@@ -28,10 +22,10 @@ export {
   zstdDecompressWith,
   zstdTrain,
 } from './codec.js'
-export { allocateBytes, type DeltaMatchOptions, type DeltaStreams, deltaApply, deltaBackend, deltaMatch, deltaReference } from './delta.js'
+export { type DeltaMatchOptions, type DeltaStreams, deltaApply, deltaMatch } from './delta.js'
 export { openSyncWriter, type SyncWriter } from './file.js'
 export { type Blake3, type Blake3Stream, type Hash, type HashStream, type LoadHashOptions, loadBlake3, loadHash } from './hash.js'
-export { lockDirectory, lockOwner } from './lock.js'
+export { lockDirectory } from './lock.js'
 export { type DirtyTracker, type TrackDirtyPagesOptions, trackDirtyPages } from './memory.js'
 export {
   openRdma,
@@ -48,8 +42,6 @@ export {
   type RdmaWaitOptions,
 } from './rdma.js'
 export {
-  acceptWaiting,
-  descriptorOf,
   getCongestionControl,
   setCongestionControl,
   setMaxPacingRate,

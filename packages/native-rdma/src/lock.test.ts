@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { loadAddon } from './addon/addon.ts'
-import { lockDirectory, lockOwner } from './lock.ts'
+import { lockDirectory, lockOwner } from './internal-lock.ts'
 
 const failing = (code: string) => (): never => {
   throw Object.assign(new Error(code), { code })

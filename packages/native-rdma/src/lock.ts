@@ -1,1 +1,1 @@
-export { lockDirectory, lockOwner } from './addon/lock-directory.js'
+export { lockDirectory } from './addon/lock-directory.js'

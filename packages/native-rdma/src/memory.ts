@@ -1,5 +1,4 @@
 export type { NativeErrorCode } from './addon/errors.js'
-export { releaseBody } from './addon/release-body.js'
 export { returnMemory } from './addon/return-memory.js'
 export { type DirtyTracker, type TrackDirtyPagesOptions, trackDirtyPages } from './pages/dirty-tracker.js'
 export { changedPages, copyPages, lendMemory, type MemoryLoan, type PageCopy } from './pages/lent-memory.js'

@@ -12,7 +12,7 @@ import {
   setNotSentLowWater,
   socketBackend,
   tcpInfo,
-} from './index.ts'
+} from './internal.ts'
 
 const isNative = socketBackend().kind === 'native'
 

@@ -13,7 +13,7 @@ import {
   releaseBody,
   streamBackend,
   streamSecrets,
-} from './stream.ts'
+} from './internal-stream.ts'
 
 const BODY_BYTES_MAX = new Map([
   [4, 400_000],

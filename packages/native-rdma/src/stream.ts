@@ -1,8 +1,5 @@
 export type { Backend } from './addon/addon.js'
 export type { NativeErrorCode } from './addon/errors.js'
-export { releaseBody } from './addon/release-body.js'
-export { prepareRdma, rdmaCarrierBackend } from './carrier/rdma-carrier.js'
-export { type PreparedCarrier, prepareSharedMemory, sharedMemoryBackend } from './carrier/ring-carrier.js'
 export { openFrameStream, streamBackend } from './stream/open-frame-stream.js'
 export type { FrameStream, FrameStreamOptions } from './stream/stream-contract.js'
 export type { ReceivedStreamFrame, StreamFrame } from './stream/stream-frame.js'

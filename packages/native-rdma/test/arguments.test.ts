@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { loadPageImages } from '../src/codec.ts'
-import * as n from '../src/index.ts'
+import * as n from '../src/internal.ts'
+import { loadPageImages } from '../src/internal-codec.ts'
+import * as pipes from '../src/internal-pipe.ts'
+import { prepareSharedMemory, sharedMemoryBackend } from '../src/internal-stream.ts'
 import { changedPages, copyPages, lendMemory } from '../src/memory.ts'
-import * as pipes from '../src/pipe.ts'
-import { prepareSharedMemory, sharedMemoryBackend } from '../src/stream.ts'
 
 /** A function and right arguments for it. */
 type Call = readonly [run: (...values: never[]) => unknown, ...values: unknown[]]

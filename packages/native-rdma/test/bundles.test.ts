@@ -6,7 +6,7 @@ import { IS_WHOLE } from '@dwcp/sim'
 import { build } from 'tsup'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { codecBackend, trackDirtyPages } from '../src/index.ts'
-import { pipeBackend } from '../src/pipe.ts'
+import { pipeBackend } from '../src/internal-pipe.ts'
 
 // The bundles are built here, so that the test depends on no earlier build. They lie in node_modules, so that dependencies resolve as in
 // dist.

@@ -19,9 +19,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { LentMemory, PageSink, PageSource } from '@dwcp/interface'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { loadPageImages } from '../src/codec.ts'
 import { loadHash } from '../src/hash.ts'
-import { lendMemory } from '../src/memory.ts'
+import { loadPageImages } from '../src/internal-codec.ts'
 import {
   copyRuns,
   fileSink,
@@ -35,8 +34,9 @@ import {
   openReferredPages,
   type Pipe,
   pipeBackend,
-} from '../src/pipe.ts'
-import { setMaxPacingRate, takeDescriptor } from '../src/socket.ts'
+} from '../src/internal-pipe.ts'
+import { setMaxPacingRate, takeDescriptor } from '../src/internal-socket.ts'
+import { lendMemory } from '../src/memory.ts'
 
 const PAGE_BYTES = 4096
 const PAGES = 1024

@@ -1,4 +1,4 @@
-import { TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
+import { TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface/internal'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { allocateRates, type RateDemand } from './allocator.ts'

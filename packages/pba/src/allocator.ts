@@ -7,7 +7,7 @@ import {
   systemClock,
   TRAFFIC_CLASSES,
   type TrafficClass,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { Forecaster } from './forecaster.js'
 
 /** The data that one traffic class has to send. @public */

@@ -10,7 +10,7 @@ import {
   systemClock,
   TRAFFIC_CLASSES,
   type TrafficClass,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import { allocateRates, checkClasses, type RateDemand, rateDemandOf } from './allocator.js'
 import { createForecaster, type Forecaster } from './forecaster.js'
 

@@ -1,5 +1,5 @@
 // The requests that wait for their answer, and the call on whose behalf the present turn runs.
-import { MAX_MESSAGE_BYTES } from '@dwcp/interface'
+import { MAX_MESSAGE_BYTES } from '@dwcp/interface/internal'
 import { type Failure, failureOf } from '../src/messages/failure.js'
 import { logError, withoutSecrets } from './console.js'
 import { ANSWER, BUSY, host, NOTE } from './host.js'

@@ -1,5 +1,5 @@
 // Lets all readers of a client wait with one request. Nothing of it outlasts an upgrade or 20 s: the client then sends its reads again.
-import { CLASS_ANSWER, type FeedWait, isFeedWaits, MAX_ANSWER_LENGTH } from '@dwcp/interface'
+import { CLASS_ANSWER, type FeedWait, isFeedWaits, MAX_ANSWER_LENGTH } from '@dwcp/interface/internal'
 import { Feed } from '../src/feed.js'
 import { answer, type Held, Refusal } from './calls.js'
 import { LONGEST_WAIT_MS, oldestOf, onPush, textsFrom } from './feeds.js'

@@ -1,5 +1,5 @@
 // Answers the readers of feeds. Each says where it is, so nothing is kept for it between its requests.
-import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
+import { MAX_ANSWER_LENGTH } from '@dwcp/interface/internal'
 import { Feed } from '../src/feed.js'
 import { answer, type Held, Refusal, refuse } from './calls.js'
 import { passOn } from './sockets/links.js'

@@ -1,5 +1,5 @@
 // Request, Response and fetch. https://fetch.spec.whatwg.org/
-import { MAX_MESSAGE_BYTES } from '@dwcp/interface'
+import { MAX_MESSAGE_BYTES } from '@dwcp/interface/internal'
 import { utf8 } from './bytes.js'
 import { checkStarted } from './calls.js'
 import { download } from './streams/download.js'

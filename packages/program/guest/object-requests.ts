@@ -1,5 +1,5 @@
 // Serves HTTP requests to objects, also those of visitors whom the class must let in first, and lists the objects' names.
-import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
+import { MAX_ANSWER_LENGTH } from '@dwcp/interface/internal'
 import { answer, type Held, Refusal, whenDone } from './calls.js'
 import { log } from './console.js'
 import { isHidden } from './hidden-members.js'

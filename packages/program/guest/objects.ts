@@ -1,5 +1,5 @@
 // The instances of the user's class, by name: how they are made and deleted, and which of their members a client may reach.
-import { isObjectName, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface'
+import { isObjectName, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface/internal'
 import { Feed } from '../src/feed.js'
 import { afterAnswer, answer, checkStarted, forgotten, type Held, type Owner, Refusal, runAs, turn, waiting } from './calls.js'
 import { isHidden } from './hidden-members.js'

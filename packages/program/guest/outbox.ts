@@ -1,6 +1,6 @@
 // What the program wants done outside waits here until its result has come. The node asks for it with a request, so that an effect leaves
 // the program as an answer does: only when the state that asked for it is durable.
-import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, MAX_MESSAGE_BYTES, noEffectsAnswer } from '@dwcp/interface'
+import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, MAX_MESSAGE_BYTES, noEffectsAnswer } from '@dwcp/interface/internal'
 import type { Failure } from '../src/messages/failure.js'
 import { withMembers } from '../src/messages/stand-in.js'
 import { readValue, writeWithin } from '../src/messages/values.js'

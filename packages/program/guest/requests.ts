@@ -1,6 +1,6 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
 
-import { BODY_METHOD, CLASS_REQUEST, MAX_MESSAGE_BYTES, SOCKETS_METHOD } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST, MAX_MESSAGE_BYTES, SOCKETS_METHOD } from '@dwcp/interface/internal'
 import { jsonWithin, readValue, writeWithin } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'

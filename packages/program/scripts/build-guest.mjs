@@ -31,7 +31,7 @@ async function buildGuest() {
     // The package says that it has no side effects, but these files set globals.
     ignoreAnnotations: true,
     // With that, the whole of @dwcp/interface would end up in each class.
-    alias: { '@dwcp/interface': '../interface/src/class-protocol.ts' },
+    alias: { '@dwcp/interface/internal': '../interface/src/class-protocol.ts', '@dwcp/interface': '../interface/src/class-protocol.ts' },
     target: 'es2023',
     define: intlConstants(),
     minifyWhitespace: true,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decodeResult, encodeEnv } from '../src/wire.ts'
+import { decodeResult, encodeEnv } from '../src/internal-wire.ts'
 import { buildText, Host } from './host.ts'
 
 const IMPORT = "import * as api from '@dwcp/program'\n"

@@ -1,4 +1,4 @@
-import { SOCKETS_METHOD } from '@dwcp/interface'
+import { SOCKETS_METHOD } from '@dwcp/interface/internal'
 import { beforeAll, expect, test } from 'vitest'
 import {
   decodeFeedEvents,
@@ -8,7 +8,7 @@ import {
   encodeFeedRead,
   encodeHttpRequest,
   encodeNamesRead,
-} from '../src/wire.ts'
+} from '../src/internal-wire.ts'
 import { buildText, Host } from './host.ts'
 
 const BASE = `

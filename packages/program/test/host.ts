@@ -7,8 +7,8 @@ import { dirname, join } from 'node:path'
 import { cryptoFunction } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
 import { type BuildOptions, buildProgram } from '../src/index.ts'
+import { decodeResult, encodeCall } from '../src/internal-wire.ts'
 import { decodeLogLine } from '../src/messages/env.ts'
-import { decodeResult, encodeCall } from '../src/wire.ts'
 
 interface Exports {
   readonly memory: { readonly buffer: ArrayBuffer }

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest'
-import { decodeEffects, decodeHttpResponse, encodeEffectResult, encodeEffectsPoll, encodeHttpRequest, encodeResult } from '../src/wire.ts'
+import {
+  decodeEffects,
+  decodeHttpResponse,
+  encodeEffectResult,
+  encodeEffectsPoll,
+  encodeHttpRequest,
+  encodeResult,
+} from '../src/internal-wire.ts'
 import { buildClass, Host } from './host.ts'
 
 const module = await buildClass('libraries')

@@ -9,7 +9,7 @@ import {
   encodeFeedRead,
   encodeHttpRequest,
   encodeNamesRead,
-} from '../src/wire.ts'
+} from '../src/internal-wire.ts'
 import { buildClass, Host } from './host.ts'
 
 let module: Uint8Array

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { effects, program } from '../src/index.ts'
-import * as wire from '../src/wire.ts'
+import * as wire from '../src/internal-wire.ts'
 import { buildClass, buildText, Host } from './host.ts'
 
 const module = await buildClass('everything', { maxSteps: 500_000, maxHeapBytes: 16 << 20 })

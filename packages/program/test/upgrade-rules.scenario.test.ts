@@ -1,7 +1,14 @@
 // The places where an upgrade could lose, overwrite or hide state. Each keeps it, or fails and names it.
 import type { UpgradeReport } from '@dwcp/interface'
 import { expect, test } from 'vitest'
-import { decodeEffects, decodeFeedEvents, encodeEffectResult, encodeEffectsPoll, encodeFeedRead, encodeResult } from '../src/wire.ts'
+import {
+  decodeEffects,
+  decodeFeedEvents,
+  encodeEffectResult,
+  encodeEffectsPoll,
+  encodeFeedRead,
+  encodeResult,
+} from '../src/internal-wire.ts'
 import type { Host } from './host.ts'
 import { buildPairs, type Pair } from './pairs.ts'
 

@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest'
-import { decodeEffects, decodeFeedEvents, encodeEffectResult, encodeEffectsPoll, encodeError, encodeFeedRead } from '../src/wire.ts'
+import {
+  decodeEffects,
+  decodeFeedEvents,
+  encodeEffectResult,
+  encodeEffectsPoll,
+  encodeError,
+  encodeFeedRead,
+} from '../src/internal-wire.ts'
 import { buildText, Host } from './host.ts'
 
 /** Each version can run any code on itself, so that few builds serve all cases. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import * as s from '../src/index.ts'
+import * as s from '../src/internal.ts'
 import { chainOf, cluster, place } from './place.ts'
 
 const NO_TEXT = [undefined, null, 7, {}, ['a']]

@@ -3,7 +3,7 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect, promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { createTrustStore, installBundle, isJoinRequest, openIdentity, openTrustStore } from '../src/index.ts'
+import { createTrustStore, installBundle, isJoinRequest, openIdentity, openTrustStore } from '../src/internal.ts'
 import { bundled } from './bundled.ts'
 import { chainOf, cluster, place } from './place.ts'
 

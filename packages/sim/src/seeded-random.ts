@@ -1,4 +1,4 @@
-import type { Random } from '@dwcp/interface'
+import type { Random } from '@dwcp/interface/internal'
 
 /**
  * A random generator (sfc32 of Chris Doty-Humphrey's PractRand) that can be split into named streams. A stream depends only on the seed and

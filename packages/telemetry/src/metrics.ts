@@ -1,4 +1,4 @@
-import { type FlaggedComponent, usesV3, WORKLOAD_STATUSES } from '@dwcp/core'
+import { type FlaggedComponent, usesV3, WORKLOAD_STATUSES } from '@dwcp/core/internal'
 import { CONTROL_METRICS } from './control-metrics.js'
 import { DISK_METRICS } from './disk-metrics.js'
 import type { Metric, Series } from './metric.js'

@@ -1,5 +1,5 @@
 import { checkInteger, checkObject, isRecord, refuseUnknown } from '@dwcp/base'
-import type { DwcpNode, Health } from '@dwcp/core'
+import type { DwcpNode, Health } from '@dwcp/core/internal'
 import { EXPOSITION_TYPE, expose } from './exposition.js'
 import { type ControlFigures, Tally } from './sample.js'
 import { busiest, WORKLOADS_LISTED } from './workload-metrics.js'

@@ -1,4 +1,4 @@
-import type { DiskStatus, DwcpNode, Health, WorkloadFigures } from '@dwcp/core'
+import type { DiskStatus, DwcpNode, Health, WorkloadFigures } from '@dwcp/core/internal'
 import { listen } from './channels.js'
 import { Histogram } from './histogram.js'
 

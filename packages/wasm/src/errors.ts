@@ -23,9 +23,6 @@ const CODES = [
  */
 export type WasmErrorCode = (typeof CODES)[number]
 
-/** All of {@link WasmErrorCode}, for checks of completeness. */
-export const WASM_ERROR_CODES: readonly WasmErrorCode[] = CODES
-
 const DURABLE_CODES = ['ERR_WORKLOAD_DAMAGED', 'ERR_WORKLOAD_DISK_FAILED', 'ERR_WORKLOAD_DISK_FULL', 'ERR_WORKLOAD_DIVERGED'] as const
 
 /** What goes wrong with durable workloads only. It is a type of its own, because programs may handle every {@link WasmErrorCode}. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { openDurableStore } from '../src/durable.ts'
-import * as wasm from '../src/index.ts'
+import * as wasm from '../src/internal.ts'
 
 const { createWasmDriver, hashChain, kv, replay, simulation } = wasm
 const wrong = (value: unknown): never => value as never

@@ -60,7 +60,6 @@ async function move(workload: WasmWorkload, to: WasmDriver): Promise<{ readonly 
   async function* carried(): AsyncGenerator<StateChunk> {
     for await (const chunk of workload.export({
       ...controlOf(stop),
-      takesCopies: true,
       mayReturn: true,
       ...(since === undefined ? {} : { since }),
     })) {

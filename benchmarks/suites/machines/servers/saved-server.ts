@@ -1,7 +1,7 @@
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { GuestDefinition } from '@dwcp/cli/guest'
+import type { GuestDefinition } from '@dwcp/cli/internal/guest'
 import { toolVersion } from '../../../harness/machine.js'
 import { runProgram } from '../../../harness/program.js'
 import { openWanLab } from '../../../wanlab/lab.js'

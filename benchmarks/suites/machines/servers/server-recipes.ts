@@ -1,7 +1,7 @@
 // The guests that serve a client. Their sizes are those of a small server some minutes after its boot.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { buildGuest } from '@dwcp/cli/guest'
+import { buildGuest } from '@dwcp/cli/internal/guest'
 import { withScratch } from '../../../corpora/corpora-folder.js'
 import { isInstalled } from '../../../harness/machine.js'
 import { runProgram } from '../../../harness/program.js'

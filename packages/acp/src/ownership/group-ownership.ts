@@ -23,7 +23,7 @@ import {
   type ReplicatedLog,
   systemClock,
   type WorkloadId,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { Kv } from '../kv/kv.js'
 import { FailureDetector } from './failure-detector.js'
 import { KvOwnershipStore } from './kv-ownership-store.js'

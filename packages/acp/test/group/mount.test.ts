@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { createMemoryWal, joinGroup } from '../../src/index.ts'
+import { createMemoryWal, joinGroup } from '../../src/internal.ts'
 import { Journal, read, text } from './journal.ts'
 import { TestGroup } from './test-group.ts'
 

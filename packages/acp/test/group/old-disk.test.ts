@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import type { MemoryWalDisk } from '../../src/index.ts'
+import type { MemoryWalDisk } from '../../src/internal.ts'
 import { read, text } from './journal.ts'
 import { TestGroup } from './test-group.ts'
 

@@ -1,6 +1,6 @@
 import { createMemoryNetwork } from '@dwcp/compliance'
 import { afterEach, expect, test } from 'vitest'
-import { createMemoryWal, type Group, joinGroup } from '../../src/index.ts'
+import { createMemoryWal, type Group, joinGroup } from '../../src/internal.ts'
 
 const LENGTH_BYTES = 200
 let group: Group | undefined

@@ -10,7 +10,7 @@ import { cryptography, operatorKeyOf } from '../../src/group/pbft/cryptography.t
 import { MemberRecord } from '../../src/group/pbft/member-record.ts'
 import { configurationIn } from '../../src/group/pbft/pbft-log.ts'
 import { encodeProposal, type Proposal } from '../../src/group/state/proposal.ts'
-import { checkEvidence, createMemoryWal, type GroupOptions, operatorSigner, type Wal } from '../../src/index.ts'
+import { checkEvidence, createMemoryWal, type GroupOptions, operatorSigner, type Wal } from '../../src/internal.ts'
 import type { Item } from '../../src/pbft/data/message.ts'
 import { orderBytes, Signatures } from '../../src/pbft/signatures.ts'
 import { encodeItems, encodePbftMessage } from '../../src/wire/pbft-codec.ts'

@@ -1,6 +1,6 @@
 import { eventually } from '@dwcp/compliance'
 import { describe, expect, test } from 'vitest'
-import { createMemoryWal, operatorSigner } from '../../src/index.ts'
+import { createMemoryWal, operatorSigner } from '../../src/internal.ts'
 import { read } from './journal.ts'
 import { FOUR, groupOf, linesOf, newKeys, OPTIONS, put, sign } from './pbft-group.ts'
 import { TestGroup } from './test-group.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { forceNewCluster } from '../../src/group/epochs/first-state.ts'
 import { MemberLog } from '../../src/group/state/member-log.ts'
-import { createMemoryWal, openKv, ownershipOf } from '../../src/index.ts'
+import { createMemoryWal, openKv, ownershipOf } from '../../src/internal.ts'
 import { NO_MEMBERS, stateOf } from '../../src/raft/configuration.ts'
 import type { Entry } from '../../src/raft/entry.ts'
 import { read, text } from './journal.ts'

@@ -1,7 +1,7 @@
 import { createMemoryNetwork, type MemoryNetwork, type MemoryTransport } from '@dwcp/compliance'
 import { isDwcpError, type LogPartition } from '@dwcp/interface'
 import { onTestFinished } from 'vitest'
-import { createMemoryWal, type Group, type GroupOptions, joinGroup, type MemoryWalDisk } from '../../src/index.ts'
+import { createMemoryWal, type Group, type GroupOptions, joinGroup, type MemoryWalDisk } from '../../src/internal.ts'
 import { Journal } from './journal.ts'
 
 export interface TestMember {

@@ -3,9 +3,15 @@ import { createMemoryNetwork, eventually } from '@dwcp/compliance'
 import type { Signer } from '@dwcp/interface'
 import { ManualClock } from '@dwcp/sim'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import {
+  MEMBERSHIP_CHANNEL,
+  type Membership,
+  type MembershipOptions,
+  type MembershipProblem,
+  startMembership,
+} from '../../src/internal-swim.js'
 import { RumourSignatures } from '../../src/membership/rumour-signatures.js'
 import { type Claim, encodeMessage, NO_BYTES, type Rumour } from '../../src/swim/messages.js'
-import { MEMBERSHIP_CHANNEL, type Membership, type MembershipOptions, type MembershipProblem, startMembership } from '../../src/swim.js'
 
 const statesAt = (membership: Membership) => Object.fromEntries(membership.members().map(({ id, state }) => [id, state]))
 const CLAIM: Claim = {

@@ -6,7 +6,7 @@ import {
   rdmaCarrierBackend,
   type StreamSecrets,
   sharedMemoryBackend,
-} from '@dwcp/native-rdma/stream'
+} from '@dwcp/native-rdma/internal/stream'
 import type { Carrier, DirectCarrierKind } from './carrier.js'
 
 interface DirectCarrier {

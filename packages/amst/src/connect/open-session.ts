@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
-import { type Address, checkRate, isDwcpError, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface'
+import { type Address, checkRate, isDwcpError, type Principal, resolveClasses, silentLogger, systemClock } from '@dwcp/interface/internal'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { parseAddress } from '../address.js'
 import { amstError } from '../errors.js'

@@ -1,5 +1,5 @@
 import { asError, codeOf, messageOf, Notifier } from '@dwcp/base'
-import { type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
+import { type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface/internal'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { amstError } from '../errors.js'
 import { EMPTY, FRAME, type ReceivedFrame, type SendControl } from '../protocol/frame.js'

@@ -1,5 +1,5 @@
 import { codeOf, messageOf, onAbort, unlessAborted } from '@dwcp/base'
-import { type ObjectProgress, type ObjectReceipt, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
+import { type ObjectProgress, type ObjectReceipt, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface/internal'
 import { amstError } from '../errors.js'
 import { FRAME, type ReceivedFrame } from '../protocol/frame.js'
 import {

@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import { decodeBounded } from '@dwcp/interface'
+import { decodeBounded } from '@dwcp/interface/internal'
 import { decode, encode } from '@msgpack/msgpack'
 import { isLiteral } from '../address.js'
 import { type AmstErrorCode, amstError } from '../errors.js'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { Clock } from '@dwcp/interface'
-import { descriptorOf, setCongestionControl, setNotSentLowWater } from '@dwcp/native-rdma/socket'
+import { descriptorOf, setCongestionControl, setNotSentLowWater } from '@dwcp/native-rdma/internal/socket'
 import { isFar } from '../streams/path-mode.js'
 
 /** How long the rest may take once one end has finished. No stream of a session stays half closed on purpose. */

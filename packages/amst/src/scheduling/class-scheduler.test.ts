@@ -1,4 +1,11 @@
-import { type ClassOptions, type ClassShares, DEFAULT_CLASSES, resolveClasses, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
+import {
+  type ClassOptions,
+  type ClassShares,
+  DEFAULT_CLASSES,
+  resolveClasses,
+  TRAFFIC_CLASSES,
+  type TrafficClass,
+} from '@dwcp/interface/internal'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ClassScheduler } from './class-scheduler.ts'

@@ -1,4 +1,4 @@
-import { type ClassShares, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface'
+import { type ClassShares, TRAFFIC_CLASSES, type TrafficClass } from '@dwcp/interface/internal'
 import { FairQueue } from './fair-queue.js'
 import { TokenBucket } from './token-bucket.js'
 

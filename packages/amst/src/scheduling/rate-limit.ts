@@ -1,4 +1,4 @@
-import { type ClassOptions, type Clock, checkRate } from '@dwcp/interface'
+import { type ClassOptions, type Clock, checkRate } from '@dwcp/interface/internal'
 import { FairQueue } from './fair-queue.js'
 import { TokenBucket } from './token-bucket.js'
 

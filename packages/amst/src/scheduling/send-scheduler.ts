@@ -1,4 +1,4 @@
-import type { ClassShares, Clock, TrafficClass } from '@dwcp/interface'
+import type { ClassShares, Clock, TrafficClass } from '@dwcp/interface/internal'
 import { type ClassRates, ClassScheduler } from './class-scheduler.js'
 import { RateLimit, type Waiter } from './rate-limit.js'
 

@@ -1,4 +1,4 @@
-import type { Address, ClassShares, Logger, NodeId } from '@dwcp/interface'
+import type { Address, ClassShares, Logger, NodeId } from '@dwcp/interface/internal'
 import type { ObjectsEnvironment } from '../objects/objects-environment.js'
 import type { Security } from '../protocol/credentials.js'
 import type { RateLimit } from '../scheduling/rate-limit.js'

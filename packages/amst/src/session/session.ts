@@ -1,5 +1,5 @@
 import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Notifier, registerOnce } from '@dwcp/base'
-import { type Address, checkRate, type ObjectReceipt, type Principal } from '@dwcp/interface'
+import { type Address, checkRate, type ObjectReceipt, type Principal } from '@dwcp/interface/internal'
 import { checkMessage, checkOptions } from '../check-options.js'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
 import { amstError, messageTooLong } from '../errors.js'

@@ -1,7 +1,7 @@
 import { access, type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { ByteWriter, disposeOnError, isRecord, isSystemError, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
-import { decodeBounded } from '@dwcp/interface'
+import { decodeBounded } from '@dwcp/interface/internal'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { decode, encode } from '@msgpack/msgpack'
 

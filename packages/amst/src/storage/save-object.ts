@@ -1,7 +1,7 @@
 import type { FileHandle } from 'node:fs/promises'
 import { asError, codeOf, onAbort } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
-import { releaseBody } from '@dwcp/native-rdma/stream'
+import { releaseBody } from '@dwcp/native-rdma/internal/stream'
 import { checkOptions, checkSink } from '../check-options.js'
 import { amstError } from '../errors.js'
 import type { Arrival, ArrivedBlock, SavedObject, SaveOptions } from './incoming-transfer.js'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { NetworkMode } from '@dwcp/interface'
-import { descriptorOf, tcpInfo } from '@dwcp/native-rdma/socket'
+import { descriptorOf, tcpInfo } from '@dwcp/native-rdma/internal/socket'
 import { amstError } from '../errors.js'
 
 /**

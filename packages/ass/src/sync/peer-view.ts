@@ -1,4 +1,4 @@
-import type { NodeId, Random, RosterEntry } from '@dwcp/interface'
+import type { NodeId, Random, RosterEntry } from '@dwcp/interface/internal'
 import { SMALL_FLEET, viewSize } from './tuning.js'
 
 /** How many peers a node draws besides its neighbours. Liars can choose names that make them neighbours, but cannot choose these. */

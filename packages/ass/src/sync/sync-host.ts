@@ -1,4 +1,4 @@
-import type { NodeId, Random, SignedItem } from '@dwcp/interface'
+import type { NodeId, Random, SignedItem } from '@dwcp/interface/internal'
 import type { Replica } from '../replica/replica.js'
 
 /** The part of a replica that travels. */

@@ -1,4 +1,4 @@
-import type { Digest, Parser } from '@dwcp/interface'
+import type { Digest, Parser } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 
 export function parserOf<T>(schema: v.GenericSchema<T>): Parser<T> {

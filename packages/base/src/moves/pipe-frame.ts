@@ -1,5 +1,5 @@
 // The frame of the state stream that announces a run of the pipe: docs/wire/pipe.md.
-import { DwcpError, type PipeRun } from '@dwcp/interface'
+import { DwcpError, type PipeRun } from '@dwcp/interface/internal'
 import { ByteReader } from '../byte-reader.js'
 import { ByteWriter } from '../byte-writer.js'
 

@@ -7,7 +7,7 @@ import {
   type NodeId,
   type Principal,
   type RequestClient,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import { decode, encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import { LinkedAbort } from '../abort.js'

@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { asError, type ControlArguments, disposable, isRecord, isSystemError, onAbort, readJsonLines } from '@dwcp/base'
-import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
+import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface/internal'
 import { cliError, versionMismatch } from '../errors.js'
 import { printNotice } from '../terminal/output.js'
 

@@ -52,7 +52,7 @@ export async function callStartingNode(directory: string): Promise<ControlCaller
 
 async function holderOf(directory: string): Promise<number | undefined> {
   const journal = join(directory, 'ownership')
-  return existsSync(join(journal, 'lock')) ? (await import('@dwcp/native-rdma')).lockOwner(journal) : undefined
+  return existsSync(join(journal, 'lock')) ? (await import('@dwcp/native-rdma/internal')).lockOwner(journal) : undefined
 }
 
 async function whyNoSocket(directory: string, cause: unknown): Promise<string> {

@@ -1,4 +1,12 @@
-import type { FleetLinkStatus, FleetMember, FleetWorkload, Health, OffWorkloadStatus, RelayedLink, UnreachablePair } from '@dwcp/core'
+import type {
+  FleetLinkStatus,
+  FleetMember,
+  FleetWorkload,
+  Health,
+  OffWorkloadStatus,
+  RelayedLink,
+  UnreachablePair,
+} from '@dwcp/core/internal'
 
 /** The fleet as the node `self` sees it. Nodes of former versions say nothing of its health. */
 export interface FleetView extends Partial<Health> {

@@ -8,7 +8,7 @@ import type {
   NodeMigrationReport,
   OffWorkloadStatus,
   WorkloadStatus,
-} from '@dwcp/core'
+} from '@dwcp/core/internal'
 import { type Address, DwcpError, isDwcpError, type LinkForecast } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import { answerWith, type ControlCaller, hasFields } from './call.js'

@@ -104,7 +104,7 @@ function requireSameNode(next: TlsCredentials, former: TlsCredentials): void {
 
 /** Opens the identity and its trust store. Both stay open until this process ends, so changes of their files take effect at once. */
 async function readIdentity(directory: string): Promise<Security> {
-  const { hasIdentity, openIdentity, openTrustStore } = await import('@dwcp/core')
+  const { hasIdentity, openIdentity, openTrustStore } = await import('@dwcp/core/security')
   if (!hasIdentity(directory)) throw usageError(`--identity ${directory}: there is none: "dwcp identity request" makes one`)
   const tls = await openIdentity(directory)
   tls.credentials()

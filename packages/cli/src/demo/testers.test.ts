@@ -1,5 +1,5 @@
 import { simulation } from '@dwcp/core/samples'
-import { encodeResult } from '@dwcp/program/wire'
+import { encodeResult } from '@dwcp/program/internal/wire'
 import { describe, expect, test } from 'vitest'
 import { createChainTester, createLedgerTester, createMemoryTester, createRoomTester } from './testers.js'
 

@@ -11,7 +11,7 @@ export interface OpenInvitation extends Invitation {
 
 /** Creates an invitation to the cluster whose authority is in `identity`, and prints each node that joins. @throws `ERR_CLI_USAGE` */
 export async function openInvitation(identity: string | undefined, output: Output): Promise<OpenInvitation> {
-  const { hasAuthority, openTrustStore } = await import('@dwcp/core')
+  const { hasAuthority, openTrustStore } = await import('@dwcp/core/security')
   const directory = identity === undefined ? undefined : resolve(identity)
   if (directory === undefined || !hasAuthority(directory))
     throw usageError('--invite: give the --identity that holds the cluster’s authority: "dwcp trust init" makes one')
@@ -22,7 +22,7 @@ export async function openInvitation(identity: string | undefined, output: Outpu
 /** Makes the function that admits nodes by their tokens, and prints each. */
 export function admitTo(directory: string, output: Output): OpenInvitation['enroll'] {
   return async (request, binding) => {
-    const { enroll, hasAuthority } = await import('@dwcp/core')
+    const { enroll, hasAuthority } = await import('@dwcp/core/security')
     // The authority may be shared with a node that runs, so this is asked each time.
     if (!hasAuthority(directory)) throw new DwcpError('ERR_SECURITY_MISSING', 'this node does not hold the authority')
     const { bundle, member } = await enroll(directory, request, { binding })

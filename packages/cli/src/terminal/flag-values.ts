@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { readAddress } from '@dwcp/base'
 import type { NodeResources } from '@dwcp/core'
-import { type Address, readCores } from '@dwcp/interface'
+import { type Address, readCores } from '@dwcp/interface/internal'
 import { usageError } from '../errors.js'
 import { parseBytes } from './units.js'
 

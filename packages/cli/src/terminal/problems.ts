@@ -1,4 +1,4 @@
-import type { GroupHealth, Problem } from '@dwcp/core'
+import type { GroupHealth, Problem } from '@dwcp/core/internal'
 import { EXIT } from '../errors.js'
 import { type Output, printNotice } from './output.js'
 

@@ -1,4 +1,4 @@
-import { readBytes, readDuration } from '@dwcp/interface'
+import { readBytes, readDuration } from '@dwcp/interface/internal'
 import { usageError } from '../errors.js'
 
 const BIT_UNITS: Readonly<Record<string, number>> = { bit: 1, k: 1e3, kbit: 1e3, m: 1e6, mbit: 1e6, g: 1e9, gbit: 1e9 }

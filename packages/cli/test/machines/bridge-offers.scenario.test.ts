@@ -97,7 +97,7 @@ test('a spec puts its machine on a node with the bridge, and a tenant gets only 
 test('the doctor names all that a user without root lacks for a bridge, and its advice works', OPTIONS, async () => {
   const { lan } = await openLanNodes()
   const examine = (bridge: string, ...limits: string[]): { status: string; detail: string; remedy: string } => {
-    const script = `const { inspectBridge } = await import('@dwcp/core/machines'); process.setgid(65534); process.setuid(65534)
+    const script = `const { inspectBridge } = await import('@dwcp/core/internal/machines'); process.setgid(65534); process.setuid(65534)
       console.log(JSON.stringify((await inspectBridge('${bridge}')).filter((lack) => !lack.isTolerable)))`
     const [program = '', ...words] = lan.command('a', [
       'setpriv',

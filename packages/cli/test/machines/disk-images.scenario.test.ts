@@ -2,7 +2,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { inspectHost, machineDirectory } from '@dwcp/core/machines'
+import { inspectHost, machineDirectory } from '@dwcp/core/internal/machines'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { openHome, startIn } from '../durable-nodes.ts'

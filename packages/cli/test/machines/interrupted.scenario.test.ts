@@ -1,7 +1,7 @@
 // Orders that meet the guest of an image in its boot or its pause, or that lose their node.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { machineDirectory } from '@dwcp/core/machines'
+import { machineDirectory } from '@dwcp/core/internal/machines'
 import { expect, onTestFinished, test } from 'vitest'
 import { openHome, startIn } from '../durable-nodes.ts'
 import { processesIn } from '../qemu-processes.ts'

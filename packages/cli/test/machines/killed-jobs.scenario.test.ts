@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { inspectHost, machineDirectory } from '@dwcp/core/machines'
+import { inspectHost, machineDirectory } from '@dwcp/core/internal/machines'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { LONG, openHome, startIn } from '../durable-nodes.ts'

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { inspectHost, machineDirectory } from '@dwcp/core/machines'
+import { inspectHost, machineDirectory } from '@dwcp/core/internal/machines'
 import { canOpenLan } from '@dwcp/sim/lan'
 import { expect, test } from 'vitest'
 import { canBuildCloudImage, cloudImage } from './cloud-image.ts'

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { NodeOptions } from '@dwcp/core'
-import { machineDirectory } from '@dwcp/core/machines'
+import { machineDirectory } from '@dwcp/core/internal/machines'
 
 /** A node in a process of its own (node-process.mjs), behind a relay that can be cut. It emits `progress`, `warming` and `arrived`. */
 export class MachineNode extends EventEmitter {

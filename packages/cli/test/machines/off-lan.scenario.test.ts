@@ -27,7 +27,7 @@ test.runIf(canRunGuest && canOpenLan)('a guest that has lost its bridge fails th
   await eventually(() => on('a', 'ps --check'))
 
   lan.shell('a', 'ip link set br0 type bridge stp_state 1')
-  const inspect = `import('@dwcp/core/machines').then(async (m) => console.log(JSON.stringify(await m.inspectBridge('br0'))))`
+  const inspect = `import('@dwcp/core/internal/machines').then(async (m) => console.log(JSON.stringify(await m.inspectBridge('br0'))))`
   const [program = '', ...words] = lan.command('a', [process.execPath, '-e', inspect])
   expect(JSON.parse(String(execFileSync(program, words, { cwd: join(MAIN, '..') })))).toEqual([
     expect.objectContaining({ problem: expect.stringContaining('spanning tree'), isTolerable: true }),

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { machineDirectory } from '@dwcp/core/machines'
+import { machineDirectory } from '@dwcp/core/internal/machines'
 
 export const canReadSeeds: boolean = existsSync('/usr/bin/mtype')
 

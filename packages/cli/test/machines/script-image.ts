@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { findKernel, inspectHost } from '@dwcp/core/machines'
+import { findKernel, inspectHost } from '@dwcp/core/internal/machines'
 
 export const canBoot: boolean = findKernel().isPresent && (await inspectHost()).problem === undefined
 

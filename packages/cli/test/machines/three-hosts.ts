@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { join } from 'node:path'
 import { killQemusIn } from '@dwcp/compliance'
 import type { WorkloadStatus } from '@dwcp/core'
-import { machineDirectory } from '@dwcp/core/machines'
+import { machineDirectory } from '@dwcp/core/internal/machines'
 import type { LanLab } from '@dwcp/sim/lan'
 
 export const HOSTS = ['a', 'b', 'c'] as const

@@ -11,7 +11,7 @@ import {
   rehearse,
   type StoredSpec,
 } from '@dwcp/control'
-import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface'
+import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface/internal'
 import { nextBackoff, pauseOf } from './pauses.js'
 import type { PoolAction, PoolsPlan, PoolsView } from './plan-types.js'
 import { type Backoff, type Order, placeOf, usdPerHourOf } from './records.js'

@@ -1,5 +1,6 @@
 import { ageMsOf } from '@dwcp/base'
-import type { Health, TrustList } from '@dwcp/core'
+import type { Health } from '@dwcp/core/internal'
+import type { TrustList } from '@dwcp/core/security'
 import type { Grant } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Parts } from '../loop/parts.js'

@@ -14,8 +14,16 @@ import {
   syncDirectory,
   system,
 } from '@dwcp/base'
-import { enroll, hasTrustStore, installBundle, openIdentity, openTrustStore, revokeMember } from '@dwcp/core'
-import { adoptAuthority, updateGroupSettings } from '@dwcp/core/security'
+import {
+  adoptAuthority,
+  enroll,
+  hasTrustStore,
+  installBundle,
+  openIdentity,
+  openTrustStore,
+  revokeMember,
+  updateGroupSettings,
+} from '@dwcp/core/security'
 import { isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'

@@ -1,7 +1,7 @@
 // Restores a declared machine under its own name. It runs until the restored disks are whole, and is then stopped, so that the loop leaves
 // it alone. This node gets them in one durable step, and only after that are the former ones deleted on other nodes.
 import { messageOf } from '@dwcp/base'
-import { decodeEnding, isDwcpError } from '@dwcp/interface'
+import { decodeEnding, isDwcpError } from '@dwcp/interface/internal'
 import type { Parts } from '../loop/parts.js'
 import type { WorkloadSpec } from '../specs/spec.js'
 import { archivesOf, bootMachine, whyNotHome } from './machines.js'

@@ -2,8 +2,8 @@
 // upgrade. So a crash leaves each with its former or its restored state, and the loop never finds one missing.
 
 import { messageOf } from '@dwcp/base'
-import { type OperationCall, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
+import { type OperationCall, programOfShard } from '@dwcp/core/internal'
 import { systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import { hasLostCopy } from '../loop/lost-state.js'

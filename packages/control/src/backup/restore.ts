@@ -1,6 +1,6 @@
 import { disposable, isRecord, LinkedAbort, messageOf, readFileLimited } from '@dwcp/base'
-import { backupInWords, type CheckpointReport, programOfShard } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
+import { backupInWords, type CheckpointReport, programOfShard } from '@dwcp/core/internal'
 import { type ArchiveChain, isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import { keepLoss, lostWorkloads } from '../loop/lost-state.js'

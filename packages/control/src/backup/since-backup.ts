@@ -1,7 +1,8 @@
 // What has happened since a backup, and a restore must not undo: rights were taken away, and workloads were handed to other clusters.
-import { programOfShard, SECRETS_PREFIX } from '@dwcp/core'
+
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
-import { decodeEnding } from '@dwcp/interface'
+import { programOfShard, SECRETS_PREFIX } from '@dwcp/core/internal'
+import { decodeEnding } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'

@@ -1,6 +1,6 @@
 // A restore never passes over a damaged backup by itself, since that would lose data unnoticed. It says which one to try instead.
 import { messageOf } from '@dwcp/base'
-import { programOfShard } from '@dwcp/core'
+import { programOfShard } from '@dwcp/core/internal'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'

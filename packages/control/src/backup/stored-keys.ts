@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import { type DwcpNode, foundCluster, openIdentity, openTrustStore, startNode } from '@dwcp/core'
+import { type DwcpNode, startNode } from '@dwcp/core'
 import type { Kv, KvEntry } from '@dwcp/core/consensus'
+import { foundCluster, openIdentity, openTrustStore } from '@dwcp/core/security'
 
 /** A node whose group is itself, and its store with the administrators' roles. */
 export interface LoneNode extends AsyncDisposable {

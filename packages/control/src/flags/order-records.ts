@@ -1,5 +1,5 @@
 import { isRecord, sleepUntilAborted } from '@dwcp/base'
-import type { DwcpNode, FlagOrder, FleetFlags, OperationCaller } from '@dwcp/core'
+import type { DwcpNode, FlagOrder, FleetFlags, OperationCaller } from '@dwcp/core/internal'
 import type { Parts } from '../loop/parts.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { isAtRevision, parseJson, ROOT } from '../store/store.js'

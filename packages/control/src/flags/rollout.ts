@@ -1,6 +1,6 @@
 import { sleep } from '@dwcp/base'
-import { type AddedOperation, defineOperation, type FleetFlags, type NodeCounts, rolloutBucket } from '@dwcp/core'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
+import { type AddedOperation, defineOperation, type FleetFlags, type NodeCounts, rolloutBucket } from '@dwcp/core/internal'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import type { DutyContext } from '../loop/election.js'

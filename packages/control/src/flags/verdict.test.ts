@@ -1,4 +1,4 @@
-import type { FlagsOfNode } from '@dwcp/core'
+import type { FlagsOfNode } from '@dwcp/core/internal'
 import { expect, test } from 'vitest'
 import { sumOf, whyWorse } from './verdict.ts'
 

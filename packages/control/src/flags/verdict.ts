@@ -1,4 +1,4 @@
-import type { FlagsOfNode, NodeCounts } from '@dwcp/core'
+import type { FlagsOfNode, NodeCounts } from '@dwcp/core/internal'
 
 /** Fewer failures than this may be chance. */
 const FAILURES_MIN = 3

@@ -1,7 +1,7 @@
 // What a cluster checks before a workload leaves it, and before one comes.
 import { randomUUID } from 'node:crypto'
 import { isRecord } from '@dwcp/base'
-import { programOfShard, unshardedModule } from '@dwcp/core'
+import { programOfShard, unshardedModule } from '@dwcp/core/internal'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { declaredBy } from '../plan/declared.js'

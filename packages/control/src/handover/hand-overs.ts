@@ -1,6 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
-import { type ArrivalOptions, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
+import { type ArrivalOptions, programOfShard } from '@dwcp/core/internal'
 import { causeOfLoss, waysOut } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { checkTenants } from '../operations/check-tenants.js'

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessLate } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
-import { POOL_LABEL } from '@dwcp/interface'
+import { POOL_LABEL } from '@dwcp/interface/internal'
 import type { AuditEntry } from '../store/audit-log.js'
 import { LIVE, withRoom } from '../store/store.js'
 import { Leader } from './leader.js'

@@ -1,4 +1,4 @@
-import { hasUpgradedMethod, moduleTraits, planMigrations, type UpgradeReport } from '@dwcp/core'
+import { hasUpgradedMethod, moduleTraits, planMigrations, type UpgradeReport } from '@dwcp/core/internal'
 import { isDwcpError } from '@dwcp/interface'
 import type { Release } from '../plan/health-types.js'
 import type { Revision } from '../store/revisions.js'

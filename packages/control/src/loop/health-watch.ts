@@ -1,5 +1,5 @@
 import { crowdDelayMs, sleepUntilAborted } from '@dwcp/base'
-import { type CallCounts, moduleTraits, type WorkloadFigures, type WorkloadStatus } from '@dwcp/core'
+import { type CallCounts, moduleTraits, type WorkloadFigures, type WorkloadStatus } from '@dwcp/core/internal'
 import type { Declared } from '../plan/declared.js'
 import { addCounts, findWorse, NO_CALLS } from '../plan/failure-test.js'
 import type { Release } from '../plan/health-types.js'

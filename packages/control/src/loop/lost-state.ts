@@ -1,8 +1,9 @@
 // A durable workload that has lost its state waits for an order. The group's log shows a loss only until the name's next epoch, which a
 // restore that fails takes too, and a restored cluster has no log at all. So the leader and each restore note a loss in the store.
-import { backupInWords, type LastBackup, type OffWorkloadStatus } from '@dwcp/core'
+
 import type { TransactionStep } from '@dwcp/core/consensus'
-import { decodeEnding, type EndCause } from '@dwcp/interface'
+import { backupInWords, type LastBackup, type OffWorkloadStatus } from '@dwcp/core/internal'
+import { decodeEnding, type EndCause } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'

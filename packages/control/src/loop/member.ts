@@ -1,5 +1,5 @@
 import { LinkedAbort, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
-import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
+import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core/internal'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
 import { leadOf } from '../plan/releases.js'
 import { inlineOptionsOf, isMachine } from '../specs/image-specs.js'

@@ -1,5 +1,5 @@
-import { backupInWords, type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
-import { featureOfProgram } from '@dwcp/core/placement'
+import { backupInWords, type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core/internal'
+import { featureOfProgram } from '@dwcp/core/internal/placement'
 import { declaredBy } from '../plan/declared.js'
 import { NOTHING } from '../plan/node-load.js'
 import { planDeclared } from '../plan/plan.js'

@@ -1,5 +1,5 @@
 import { isRecord, withoutUndefined } from '@dwcp/base'
-import { hasUpgradedMethod, moduleTraits, type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core'
+import { hasUpgradedMethod, moduleTraits, type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core/internal'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'

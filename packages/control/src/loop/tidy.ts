@@ -1,6 +1,6 @@
 import { isRecord } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
-import { decodeEnding, isDwcpError } from '@dwcp/interface'
+import { decodeEnding, isDwcpError } from '@dwcp/interface/internal'
 import { namesOf } from '../specs/spec.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { LAST_BACKUPS } from '../store/backup-outcomes.js'

@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { allowedHosts, type OperationCall, SECRETS_PREFIX } from '@dwcp/core'
+import { allowedHosts, type OperationCall, SECRETS_PREFIX } from '@dwcp/core/internal'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'

@@ -1,4 +1,4 @@
-import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core'
+import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core/internal'
 import * as v from 'valibot'
 import { causeOfLoss, hasLostCopy, lossInWords, lostWorkloads } from '../loop/lost-state.js'
 import { peersNow, planNow } from '../loop/observe.js'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { similarWord } from '@dwcp/base'
-import { type DryRun, type FleetMember, type OperationCall, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
+import { type DryRun, type FleetMember, type OperationCall, programOfShard } from '@dwcp/core/internal'
 import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import { planNow } from '../loop/observe.js'

@@ -1,5 +1,5 @@
 // A machine turns off when its command ends, and for a change of its options. So a start may begin a release, or take one back.
-import { decodeEnding } from '@dwcp/interface'
+import { decodeEnding } from '@dwcp/interface/internal'
 import { healthRulesOf } from '../specs/health.js'
 import type { Declared } from './declared.js'
 import { TRIES_MAX } from './outcome.js'

@@ -1,6 +1,6 @@
 import type { NodeResources } from '@dwcp/core'
-import { type PlacementNode, siteOf, whyForbidden, whyIneligible } from '@dwcp/core/placement'
-import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface'
+import { type PlacementNode, siteOf, whyForbidden, whyIneligible } from '@dwcp/core/internal/placement'
+import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface/internal'
 import { isMachine } from '../specs/image-specs.js'
 import type { NodeSpec } from '../specs/spec.js'
 import { type Declared, resourcesOf } from './declared.js'

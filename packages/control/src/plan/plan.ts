@@ -1,6 +1,6 @@
 import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { OffWorkload } from '@dwcp/core'
-import { decodeEnding, type EndCause } from '@dwcp/interface'
+import { decodeEnding, type EndCause } from '@dwcp/interface/internal'
 import { isMachine } from '../specs/image-specs.js'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'

@@ -1,4 +1,4 @@
-import { programOfShard } from '@dwcp/core'
+import { programOfShard } from '@dwcp/core/internal'
 import { isMachine } from '../specs/image-specs.js'
 import type { Moves, MovesRound, Placed } from './moves.js'
 import type { Claim, NodeLoad } from './node-load.js'

@@ -1,4 +1,4 @@
-import { readBytes, readDuration, type WorkloadImage } from '@dwcp/interface'
+import { readBytes, readDuration, type WorkloadImage } from '@dwcp/interface/internal'
 
 /** Cores and memory, such as `{ cpu: 0.5, memory: '256MiB' }`. */
 export interface SpecResources {

@@ -1,5 +1,5 @@
 // The shards of a program are handed over one by one, so for a while some are here and some are still in the other cluster.
-import { type DwcpNode, programOfShard } from '@dwcp/core'
+import { type DwcpNode, programOfShard } from '@dwcp/core/internal'
 import type { StoredSpec } from '../plan/plan-types.js'
 import { namesOf } from '../specs/spec.js'
 import { type HandOverRecord, NO_RECORD } from './hand-over-record.js'

@@ -1,7 +1,7 @@
 // An image is too large for the store. Members keep it as a file, and each notes in the store which images it has.
 import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '@dwcp/base'
-import { DwcpError, SPOT_LABEL } from '@dwcp/interface'
+import { DwcpError, SPOT_LABEL } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'

@@ -1,6 +1,7 @@
 // What goes with a deleted spec, and what stays.
-import { programOfShard, SECRETS_PREFIX } from '@dwcp/core'
+
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
+import { programOfShard, SECRETS_PREFIX } from '@dwcp/core/internal'
 import * as v from 'valibot'
 import { isMachine } from '../specs/image-specs.js'
 import { namesOf, type SpecName } from '../specs/spec.js'

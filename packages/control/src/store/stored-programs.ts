@@ -1,5 +1,5 @@
-import { moduleTraits, type NodeRules, type OperationCall } from '@dwcp/core'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
+import { moduleTraits, type NodeRules, type OperationCall } from '@dwcp/core/internal'
 import { controlError } from '../errors.js'
 import { digestOf, type ProgramPart, requireModule } from '../specs/modules.js'
 import type { AuditLog } from './audit-log.js'

@@ -8,7 +8,7 @@ import {
   type StoredWorkload,
   type WorkloadId,
 } from '@dwcp/interface'
-import type { Replicator } from '@dwcp/migration/durable'
+import type { Replicator } from '@dwcp/migration/internal/durable'
 import { VERIFY_BYTES_PER_SECOND } from '../limits.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import { type CopyFinding, type CopyStatus, NO_CHECKS } from './copy-types.js'

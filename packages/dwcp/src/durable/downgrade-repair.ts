@@ -1,6 +1,6 @@
-import { DwcpError, LOST_WITH_PROCESS, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, LOST_WITH_PROCESS, type WorkloadId } from '@dwcp/interface/internal'
 import type { StoredWorkload } from '@dwcp/migration/durable'
-import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration/host'
+import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration/internal/host'
 import type { DurableParts } from './durable-parts.js'
 import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 

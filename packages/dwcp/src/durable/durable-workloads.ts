@@ -11,9 +11,9 @@ import {
   type StoredBytes,
   type WorkloadId,
   type WorkloadSpec,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { DurableArrivalTarget } from '@dwcp/migration'
-import { Replicator } from '@dwcp/migration/durable'
+import { Replicator } from '@dwcp/migration/internal/durable'
 import { withKind } from '../fleet/room.js'
 import { isFirstGrant } from '../workloads/crash-recovery.js'
 import { requireNotStopped } from '../workloads/stopped.js'

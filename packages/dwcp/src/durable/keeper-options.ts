@@ -1,5 +1,5 @@
-import { DwcpError, type NodeId, SPOT_LABEL } from '@dwcp/interface'
-import type { ReplicatorOptions } from '@dwcp/migration/durable'
+import { DwcpError, type NodeId, SPOT_LABEL } from '@dwcp/interface/internal'
+import type { ReplicatorOptions } from '@dwcp/migration/internal/durable'
 import { membersOf } from '../certificates/group-members.js'
 import { siteOf } from '../fleet/node-filter.js'
 import { failoverOf } from '../jobs/incidents.js'

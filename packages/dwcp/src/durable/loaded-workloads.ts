@@ -1,6 +1,6 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type NodeId, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
-import type { ReplicaSetStatus } from '@dwcp/migration/durable'
+import type { ReplicaSetStatus } from '@dwcp/migration/internal/durable'
 import { membersOf } from '../certificates/group-members.js'
 import { WAITS_FOR_DISK } from '../fleet/node-filter.js'
 import { withKind, withMemory } from '../fleet/room.js'

@@ -1,26 +1,15 @@
 // The entry `@dwcp/core/machines`: virtual machines, for applications that look at their host or make the driver themselves.
 export {
-  type BridgeLack,
-  buildKernel,
   createQemuDriver,
-  findKernel,
-  type ImageKernel,
-  type ImageReach,
   type ImageSecrets,
-  imageReach,
-  inspectBridge,
   inspectHost,
   type LibvirtProgress,
   type LibvirtReport,
-  type LibvirtSockets,
   type MachineHost,
-  machineDirectory,
   openDiskImage,
   openImage,
   type PullOptions,
   pullImage,
   type QemuDriverOptions,
-  readOffer,
   type SecretsOf,
 } from '@dwcp/machines'
-export { uploadImage } from '../kinds/image-upgrade.js'

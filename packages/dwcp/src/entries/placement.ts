@@ -30,23 +30,8 @@ export {
   type Unschedulable,
   type UtilisationPolicy,
 } from '@dwcp/itp'
-export {
-  allocationBound,
-  type OptimalOptions,
-  type OptimalPlacement,
-  type Optimum,
-  placeOptimally,
-  replayOptimum,
-} from '@dwcp/itp/optimal'
-export {
-  type ClusterReplay,
-  type ClusterReplayOptions,
-  parseNodes,
-  parseTasks,
-  type RecordedTask,
-  replayCluster,
-} from '@dwcp/itp/trace'
-export { type FilteredNode, type NodeRequirements, siteOf, whyForbidden, whyIneligible } from '../fleet/node-filter.js'
-export { featureOfProgram } from '../kinds/kind-names.js'
-export { createNodePlacer, PLACEMENT_OBJECTIVES } from '../node/node-placer.js'
+export { allocationBound, type OptimalOptions, type OptimalPlacement, placeOptimally } from '@dwcp/itp/optimal'
+export { type ClusterReplay, type ClusterReplayOptions, parseNodes, parseTasks, type RecordedTask, replayCluster } from '@dwcp/itp/trace'
+export { type FilteredNode, type NodeRequirements, whyIneligible } from '../fleet/node-filter.js'
+export { createNodePlacer } from '../node/node-placer.js'
 export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from '../scheduling/workload-placer.js'

@@ -1,4 +1,3 @@
-export type { RecordOptions, SecurityError } from '@dwcp/security'
 export {
   type Authority,
   type AuthorityOptions,
@@ -25,9 +24,6 @@ export {
   type InviteOptions,
   type IssuedCertificate,
   installBundle,
-  isJoinRequest,
-  isSharedAuthority,
-  isStatement,
   type Member,
   type NewCertificate,
   type NodeIdentity,
@@ -35,9 +31,11 @@ export {
   openAuthority,
   openIdentity,
   openTrustStore,
+  type RecordOptions,
   readGroupSettings,
   revokeMember,
   rotateAuthority,
+  type SecurityError,
   shareAuthority,
   type TrustList,
   type TrustOptions,

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { FLAG_DEFAULTS, type FlaggedComponent, parseFlags, rolloutBucket, usesV3 } from '../index.ts'
+import { FLAG_DEFAULTS, type FlaggedComponent, parseFlags, rolloutBucket, usesV3 } from '../internal.ts'
 
 const COMPONENTS: readonly FlaggedComponent[] = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
 const code = expect.objectContaining({ code: 'ERR_CORE_FLAGS' })

@@ -77,10 +77,12 @@ export class Checkpoints implements Disposable {
     if (owner === transport.self) return this.#copy(workload, sink, signal, archive)
     const ticket = randomUUID()
     const name = randomUUID()
-    const piped = isForFile ? await import('@dwcp/migration/durable') : undefined
+    const piped = isForFile ? await import('@dwcp/migration/internal/durable') : undefined
     const write =
       piped &&
-      (archive ? (await import('@dwcp/machines')).writeReceivedArchive : (await import('@dwcp/wasm/durable')).writeReceivedCheckpoint)
+      (archive
+        ? (await import('@dwcp/machines/internal')).writeReceivedArchive
+        : (await import('@dwcp/wasm/internal/durable')).writeReceivedCheckpoint)
     const lanes = piped?.hasFileHashes() ? new piped.CopyLanes(transport, owner, name) : undefined
     let taking: Promise<void> | undefined
     this.#awaited.set(`${ticket} ${owner}`, (bytes) => (taking = sink(bytes)))
@@ -106,7 +108,7 @@ export class Checkpoints implements Disposable {
       using _listener = onAbort(interrupted, () => ending.abort(interrupted?.reason))
       const { sendThrough } = bytes
       const opening = lanes && sendThrough && ({ name: lanes, class: 'migration', workload, level: 'warn' } as const)
-      using pipe = opening ? await (await import('@dwcp/migration/durable')).openPeerPipe(this.#parts, to, opening) : undefined
+      using pipe = opening ? await (await import('@dwcp/migration/internal/durable')).openPeerPipe(this.#parts, to, opening) : undefined
       using _stop = onAbort(ending.signal, () => pipe?.[Symbol.dispose]())
       const stream = pipe && lanes && sendThrough ? withHead(Buffer.from(lanes), sendThrough(pipe)) : withHead(Buffer.from(ticket), bytes)
       await sendStream(this.#parts, { to, channel: CHANNEL, isBulk: archive?.file !== undefined, signal: ending.signal }, { stream })

@@ -1,5 +1,5 @@
 // What nodes say of their disks, and which of those are a workload's newest.
-import { type NodeId, uidOfDisks, type WorkloadDisks, type WorkloadId } from '@dwcp/interface'
+import { type NodeId, uidOfDisks, type WorkloadDisks, type WorkloadId } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
 import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'

@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import type { HostTraits, NodeId, Principal, WorkloadId } from '@dwcp/interface'
-import type { EnvChange, LogLevel } from '@dwcp/program/wire'
+import type { EnvChange, LogLevel } from '@dwcp/program/internal/wire'
 import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
 import type { JobRecord, JobTicket } from '../jobs/job-types.js'

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { decodeEnding, type Grant, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import { decodeEnding, type Grant, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface/internal'
 import type { Migrator } from '@dwcp/migration'
 import type { Rulebook } from '../rulebook.js'
 import { deriveStatus, type StatusFacts, type WorkloadStatus, type WorkloadStatusName } from '../workloads/workload-status.js'

@@ -1,7 +1,7 @@
 import type { Member, Membership } from '@dwcp/acp/swim'
 import type { OwnedMap } from '@dwcp/ass'
 import { Notifier, readAddress, withoutUndefined } from '@dwcp/base'
-import { type Clock, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
+import { type Clock, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface/internal'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'

@@ -1,5 +1,5 @@
 import { HANG_MS } from '@dwcp/base'
-import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
+import { type MemberState, SPOT_LABEL } from '@dwcp/interface/internal'
 import { kindOrDefault } from '../kinds/kind-names.js'
 import { whyNotForTenant } from '../rulebook.js'
 import type { DiskFault } from '../workloads/health-types.js'

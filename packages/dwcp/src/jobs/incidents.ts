@@ -1,4 +1,4 @@
-import { decodeEnding, type Grant, type NodeId } from '@dwcp/interface'
+import { decodeEnding, type Grant, type NodeId } from '@dwcp/interface/internal'
 import { incidentId, type JobRecord } from './job-types.js'
 
 type Incident = Omit<JobRecord, 'startedMs'>

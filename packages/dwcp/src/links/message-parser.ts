@@ -1,4 +1,4 @@
-import { decodeBounded } from '@dwcp/interface'
+import { decodeBounded } from '@dwcp/interface/internal'
 import { decode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 

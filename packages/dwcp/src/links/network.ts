@@ -7,7 +7,7 @@ import {
   defaultSecurity,
   type Session,
   type TransportOptions,
-} from '@dwcp/amst/sessions'
+} from '@dwcp/amst/internal/sessions'
 import {
   type Address,
   type Clock,

@@ -1,7 +1,7 @@
 // Gathers the log of a program from all nodes, since each has only the lines that were logged there.
 import { CLOCK_TOLERANCE_MS, LinkedAbort, messageOf, Notifier, sleepUntilAborted } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import { LOGGED_NAME_LENGTH } from '@dwcp/program/wire'
+import { LOGGED_NAME_LENGTH } from '@dwcp/program/internal/wire'
 import * as v from 'valibot'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { LogRequest } from '../fleet/fleet-messages.js'

@@ -4,7 +4,7 @@ import type { ArchiveChain, ArchiveReport, StoredBytes } from '@dwcp/interface'
 
 /** Verifies the archive of a machine, also on a node that runs none. */
 export async function inspectArchive(archive: StoredBytes): Promise<ArchiveReport> {
-  return (await import('@dwcp/machines')).inspectArchive(archive)
+  return (await import('@dwcp/machines/internal')).inspectArchive(archive)
 }
 
 /** Restores a machine with a driver of its own in `directory`. @returns false if this host has no QEMU */

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, uidOfDisks } from '@dwcp/interface'
+import { DwcpError, type NodeId, uidOfDisks } from '@dwcp/interface/internal'
 import type { MachineBackups } from '../extensions/backup-types.js'
 import type { Checkpoints } from '../fleet/checkpoints.js'
 import type { FleetView } from '../fleet/fleet-view.js'

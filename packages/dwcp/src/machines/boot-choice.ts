@@ -1,5 +1,5 @@
 // Which disks a machine boots. A wrong answer boots old data, so nothing here asks, waits or changes anything.
-import type { BootOrder, NodeId } from '@dwcp/interface'
+import type { BootOrder, NodeId } from '@dwcp/interface/internal'
 import type { NodeDisks } from '../fleet/disk-records.js'
 import { differenceOf, faultOf, type KnownDisks, usableOf } from './off-copies.js'
 

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver } from '@dwcp/interface'
-import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/machines'
+import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/machines/internal'
 import type { KindOptions } from '../kinds/kinds.js'
 import type { Rulebook } from '../rulebook.js'
 
@@ -43,7 +43,7 @@ export async function openMachineDriver(
 
 export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {
   requireLinux('the domains of libvirt')
-  return new (await import('@dwcp/machines')).LibvirtRelay(options)
+  return new (await import('@dwcp/machines/internal')).LibvirtRelay(options)
 }
 
 function requireLinux(what: string): void {

@@ -8,7 +8,7 @@ import {
   uidOfDisks,
   type WorkloadId,
   type WorkloadSpec,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { membersOf } from '../certificates/group-members.js'
 import {

@@ -20,7 +20,7 @@ import {
   uidOfDisks,
   type WorkloadDisks,
   type WorkloadId,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { Migrator } from '@dwcp/migration'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'

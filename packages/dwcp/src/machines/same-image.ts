@@ -34,7 +34,7 @@ export class SameImage {
     const { id } = found
     const { image } = parseSpec(what)
     if (!isRecord(what) || what['isImage'] !== true || image === undefined || rules.declaredOf(id) !== undefined) return found
-    const { idOfImage } = await import('@dwcp/machines')
+    const { idOfImage } = await import('@dwcp/machines/internal')
     await (this.#cleared ??= rm(this.#directory, { recursive: true, force: true }))
     const given = Object.fromEntries(COMPARED.flatMap((name) => (what[name] === undefined ? [] : [[name, what[name]]])))
     const inline = { ...given, image: await idOfImage(image, join(this.#directory, randomUUID())) }

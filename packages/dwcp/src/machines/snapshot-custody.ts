@@ -13,7 +13,7 @@ import {
   type StoredBytes,
   uidOfDisks,
   type WorkloadId,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { Migrator } from '@dwcp/migration'
 import * as v from 'valibot'
 import type { Activity } from '../activity.js'

@@ -18,8 +18,8 @@ import {
   refuseUnknown,
   withMethods,
 } from '@dwcp/base'
-import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
-import { resolveLimits } from '@dwcp/migration/host'
+import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface/internal'
+import { resolveLimits } from '@dwcp/migration/internal/host'
 import type { RunOptions } from '../scheduling/run-options.js'
 import type { DrainOptions } from './drain-types.js'
 import { NODE_OPTION_NAMES } from './known-options.js'

@@ -7,7 +7,7 @@ import type { DwcpNode } from './node-options.js'
  * The default objectives by the class of a node's links. In a datacenter it counts how well the fleet is used; over the internet, where
  * the nodes are and what they cost.
  */
-export const PLACEMENT_OBJECTIVES: Readonly<Record<NetworkMode, ObjectiveWeights>> = {
+const PLACEMENT_OBJECTIVES: Readonly<Record<NetworkMode, ObjectiveWeights>> = {
   datacenter: { utilisation: 1, reliability: 0.5 },
   hybrid: { utilisation: 1, latency: 0.5, cost: 0.5, reliability: 0.5 },
   internet: { utilisation: 0.5, latency: 1, cost: 1, reliability: 1 },

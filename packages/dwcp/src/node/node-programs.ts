@@ -16,7 +16,7 @@ import {
   refuseUnknown,
 } from '@dwcp/base'
 import { type Clock, type Logger, silentLogger } from '@dwcp/interface'
-import { decodeLogLine } from '@dwcp/program/wire'
+import { decodeLogLine } from '@dwcp/program/internal/wire'
 import { membersOf } from '../certificates/group-members.js'
 import { HeldImages } from '../kinds/held-images.js'
 import type { Runnable } from '../kinds/run-spec.js'

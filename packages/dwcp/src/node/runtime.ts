@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { LinkedAbort, Owned, withoutUndefined } from '@dwcp/base'
-import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
+import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde/internal'
 import {
   type Clock,
   DwcpError,
@@ -24,7 +24,7 @@ import {
   type MigrationProgress,
   type Migrator,
   resolveLimits,
-} from '@dwcp/migration/host'
+} from '@dwcp/migration/internal/host'
 import type { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
 import { membersOf } from '../certificates/group-members.js'

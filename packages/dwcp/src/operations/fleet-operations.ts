@@ -142,7 +142,7 @@ function sharedViewOf({ context, fleet, node, programs, runtime }: OperationPart
 
 async function recordsOf(view: Seen): Promise<Records> {
   // The client makes the same records of what a node of 3.4.0 sends. An idle node does not load it.
-  const { workloadsOf } = await import('@dwcp/client/transport')
+  const { workloadsOf } = await import('@dwcp/client/internal/transport')
   const records = recordsByView.get(view) ?? { nodes: view.nodes, workloads: workloadsOf(view), problems: view.problems }
   recordsByView.set(view, records)
   return records

@@ -1,4 +1,4 @@
-import { MAX_OBJECT_NAME_LENGTH, readDuration } from '@dwcp/interface'
+import { MAX_OBJECT_NAME_LENGTH, readDuration } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
 import { LineSchema, LOG_LEVELS, MAX_LINES, PageSchema, readLogs, readPage } from '../logs/read-logs.js'

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { checkObject, checkString, connectPrivately, disposable, isRecord, messageOf, onAbort, readJsonLines } from '@dwcp/base'
 import type { FleetClient } from '@dwcp/client'
-import { checkOptions, fleetClientOver, isClosing, noAnswer, type Transport } from '@dwcp/client/transport'
+import { checkOptions, fleetClientOver, isClosing, noAnswer, type Transport } from '@dwcp/client/internal/transport'
 import { DwcpError } from '@dwcp/interface'
 import type { DwcpNode } from '../node/node-options.js'
 

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, encodeEnding, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type WorkloadId } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'

@@ -1,6 +1,6 @@
 import { checkNumber } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type WorkloadSpec } from '@dwcp/interface'
-import { createWasmDriver, moduleTraits, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/wasm/host'
+import { createWasmDriver, moduleTraits, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/wasm/internal/host'
 import { bytesOf } from '../kinds/image.js'
 import { PROGRAM_KIND } from '../kinds/kind-names.js'
 

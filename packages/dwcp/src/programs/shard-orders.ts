@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { KeyedSerialQueue, messageOf, settleEach, valuesOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
-import { moduleTraits } from '@dwcp/wasm/host'
+import { moduleTraits } from '@dwcp/wasm/internal/host'
 import type { NodeFleet } from '../fleet/fleet-types.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'

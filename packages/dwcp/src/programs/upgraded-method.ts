@@ -8,5 +8,5 @@ import { checkBytes } from '@dwcp/base'
 export async function hasUpgradedMethod(module: Uint8Array): Promise<boolean> {
   checkBytes('module', module)
   // A node without durable programs does not load the reader of heaps.
-  return (await import('@dwcp/wasm/durable')).hasUpgradedMethod(module)
+  return (await import('@dwcp/wasm/internal/durable')).hasUpgradedMethod(module)
 }

@@ -1,4 +1,4 @@
-import { type FleetTask, type NodeId, POOL_LABEL, type WorkloadId } from '@dwcp/interface'
+import { type FleetTask, type NodeId, POOL_LABEL, type WorkloadId } from '@dwcp/interface/internal'
 import { createSelector, type Fleet, type Selection, type Selector } from '@dwcp/itp'
 import type { FleetLinkStatus, NodeResources } from '../fleet/fleet-types.js'
 import { siteOf } from '../fleet/node-filter.js'

@@ -1,7 +1,7 @@
 // The host of docs/reference/wasm-abi.md for one class, in the calling thread. Like a node, it gets a state back by a replay of its inputs.
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { cryptoFunction, messageOf } from '@dwcp/base'
-import { instantiateSleepers, moduleTraits } from '@dwcp/wasm'
+import { instantiateSleepers, moduleTraits } from '@dwcp/wasm/internal'
 
 /** A request with the ticket under which the class holds it. */
 export interface Ticketed {

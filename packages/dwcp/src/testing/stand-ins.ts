@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { messageOf, unlessAborted } from '@dwcp/base'
 import { CLASS_REQUEST, DwcpError } from '@dwcp/interface'
-import { decodeResult, type Effect, encodeResult } from '@dwcp/program/wire'
+import { decodeResult, type Effect, encodeResult } from '@dwcp/program/internal/wire'
 import type { Downloads, FetchEffect, Fetched } from '../programs/calls/downloads.js'
 import type { TestProgramOptions } from './test-types.js'
 

@@ -1,7 +1,7 @@
 // Does for one class what its node would: it passes requests, runs effects, undoes traps and upgrades. Its clock stands still.
 import timers from 'node:timers/promises'
 import { disposable, SharedAbort, unlessAborted } from '@dwcp/base'
-import { DwcpError, isDwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
+import { DwcpError, isDwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface/internal'
 import {
   decodeEffects,
   decodeLogLine,
@@ -10,8 +10,8 @@ import {
   encodeEffectsPoll,
   encodeError,
   MAX_MESSAGE_BYTES,
-} from '@dwcp/program/wire'
-import { findChangedVariables, type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/wasm'
+} from '@dwcp/program/internal/wire'
+import { findChangedVariables, type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/wasm/internal'
 import { Downloads } from '../programs/calls/downloads.js'
 import { FieldWarnings, withObject } from '../programs/calls/field-warnings.js'
 import { Engine, type Outcome, type Ticketed } from './engine.js'

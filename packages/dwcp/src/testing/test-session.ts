@@ -11,7 +11,7 @@ import {
   type SocketRequest,
   standInOf,
   writeValue,
-} from '@dwcp/program/wire'
+} from '@dwcp/program/internal/wire'
 import type { TestHost } from './test-host.js'
 import type { ConnectOptions } from './test-types.js'
 

@@ -7,7 +7,7 @@ import {
   type NodeId,
   type OwnershipLedger,
   type WorkloadId,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { Journal, OwnershipRecord } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { PausedCopies } from './paused-copies.js'

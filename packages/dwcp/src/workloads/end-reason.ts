@@ -1,4 +1,4 @@
-import { encodeEnding, type HostedEnd } from '@dwcp/interface'
+import { encodeEnding, type HostedEnd } from '@dwcp/interface/internal'
 
 /** The text that ownership stores for the way in which a run has ended. */
 export function reasonFor(end: HostedEnd): string {

@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { DwcpError, encodeEnding, isDwcpError, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, isDwcpError, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface/internal'
 import type { Migrator, Whereabouts } from '@dwcp/migration'
 
 /**

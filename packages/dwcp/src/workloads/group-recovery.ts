@@ -1,7 +1,15 @@
 // What a member of a group does in the place of `endFormerRun` if some of its workloads have outlived its earlier process. That command
 // would end those too, so the others are ended one by one, with commands that members of all versions know.
 import { sleep } from '@dwcp/base'
-import { type Clock, type Grant, isDwcpError, LOST_WITH_PROCESS, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import {
+  type Clock,
+  type Grant,
+  isDwcpError,
+  LOST_WITH_PROCESS,
+  type NodeId,
+  type OwnershipLedger,
+  type WorkloadId,
+} from '@dwcp/interface/internal'
 import { RETRY_MS } from '../limits.js'
 
 const isPlain = ({ ended, keepers }: Grant): boolean => ended === undefined && keepers === undefined

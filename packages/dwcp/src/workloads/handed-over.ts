@@ -1,5 +1,5 @@
 // What is left of a workload that another cluster has taken.
-import { DwcpError, decodeEnding, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, decodeEnding, type WorkloadId } from '@dwcp/interface/internal'
 
 export const HOLD_PREFIX = 'dwcp/holds/'
 

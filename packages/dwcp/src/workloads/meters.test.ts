@@ -1,4 +1,4 @@
-import { encodeCall, encodeError, encodeResult } from '@dwcp/program/wire'
+import { encodeCall, encodeError, encodeResult } from '@dwcp/program/internal/wire'
 import { ManualClock, settled } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { Meters } from './meters.ts'

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId, type WorkloadSleep } from '@dwcp/interface'
-import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE, type WasmStats } from '@dwcp/wasm/host'
+import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE, type WasmStats } from '@dwcp/wasm/internal/host'
 
 /** A kind of effect that a class needs its node to allow. */
 export interface EffectUse {

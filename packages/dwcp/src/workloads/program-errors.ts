@@ -1,5 +1,5 @@
 import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { decodeResult } from '@dwcp/program/wire'
+import { decodeResult } from '@dwcp/program/internal/wire'
 import type { ReportedProblem } from './health-types.js'
 import { outlineOf, traitsOf, type WithModule } from './owned-programs.js'
 

@@ -1,6 +1,6 @@
 // How a node knows and tells the number of a program's shards. docs/wire/requests.md describes the bytes.
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { customSection, moduleTraits } from '@dwcp/wasm/host'
+import { customSection, moduleTraits } from '@dwcp/wasm/internal/host'
 import { encodeCustomSection } from './custom-section.js'
 import type { Answering } from './held-calls.js'
 import { checkClientRequest, outlineOf, traitsOf, type WithModule } from './owned-programs.js'

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { withoutUndefined } from '@dwcp/base'
-import { type Address, decodeEnding, type Grant, type NodeId, type Ownership, type WorkloadId } from '@dwcp/interface'
+import { type Address, decodeEnding, type Grant, type NodeId, type Ownership, type WorkloadId } from '@dwcp/interface/internal'
 import { setBounded } from '../links/bounded-map.js'
 import type { Caller } from './caller.js'
 import { type Fate, MAX_STANDBYS, type NodePlace } from './request-messages.js'

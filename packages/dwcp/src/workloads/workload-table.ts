@@ -13,7 +13,7 @@ import {
   type NodeId,
   type OwnershipLedger,
   type WorkloadId,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { MigrationPhase } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import { reasonFor } from './end-reason.js'

@@ -4,13 +4,12 @@ import { join } from 'node:path'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { kv, loadWorkload } from '../../src/entries/samples.ts'
 import {
   type ClientOptions,
   connectClient,
   type DwcpNode,
   formatAddress,
-  kv,
-  loadWorkload,
   type NodeOptions,
   startNode,
   type WorkloadClient,

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { expect, onTestFinished, test } from 'vitest'
-import { connectClient, kv, loadWorkload, type WorkloadAnswer } from '../../src/index.ts'
+import { kv, loadWorkload } from '../../src/entries/samples.ts'
+import { connectClient, type WorkloadAnswer } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
 import { Chain } from './chain.ts'
 import { openStage } from './stage.ts'

@@ -2,7 +2,8 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { type DwcpNode, formatAddress, loadWorkload, type NodeOptions, startNode } from '../../src/index.ts'
+import { loadWorkload } from '../../src/entries/samples.ts'
+import { type DwcpNode, formatAddress, type NodeOptions, startNode } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
 
 const QUICK = { electionTimeoutMs: 500, heartbeatMs: 50 }

@@ -1,6 +1,6 @@
 // What may happen to the file of a copy behind the back of its node.
 import { open, rm, truncate } from 'node:fs/promises'
-import type { CopiesReport, DwcpNode, Health } from '../../src/index.ts'
+import type { CopiesReport, DwcpNode, Health } from '../../src/internal.ts'
 
 /** Each takes a file, and a place in it that a start would read. */
 export const FILE_FAULTS: Record<'deleted' | 'cut' | 'changed', (path: string, at: number) => Promise<void>> = {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { eventually } from '@dwcp/compliance'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { reservePort } from '@dwcp/sim'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { kv, loadWorkload } from '../../src/entries/samples.ts'
@@ -12,7 +12,7 @@ import { Counter } from './counter.ts'
 // Test files share their modules, and these must see the counted pipes.
 vi.hoisted(() => vi.resetModules())
 afterAll(() => void vi.resetModules())
-vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
+vi.mock('@dwcp/native-rdma/internal/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 const program = await loadWorkload('kv')
 const VALUES = Array.from({ length: 12 }, () => randomBytes(900_000))

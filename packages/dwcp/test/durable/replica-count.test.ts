@@ -1,6 +1,7 @@
 import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import { type DwcpNode, type Health, loadWorkload } from '../../src/index.ts'
+import { loadWorkload } from '../../src/entries/samples.ts'
+import type { DwcpNode, Health } from '../../src/internal.ts'
 import { TestNodes } from '../fleet/nodes.ts'
 
 const copiesOn = (node: DwcpNode): Record<string, string> =>

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { StateChunk, StateDisk } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
 import { createWasmDriver, kv } from '@dwcp/wasm'
-import { type DurableStore, type DurableTarget, type DurableWorkload, settingsOf } from '@dwcp/wasm/durable'
+import { type DurableStore, type DurableTarget, type DurableWorkload, settingsOf } from '@dwcp/wasm/internal/durable'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Counter, KV, MOVED, NEXT_KV, openStore, putLarge, run, started } from './store-lab.ts'
 

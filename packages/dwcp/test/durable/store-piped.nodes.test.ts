@@ -3,9 +3,9 @@ import { readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { setFlagsFromString } from 'node:v8'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { kv } from '@dwcp/wasm'
-import { inspectCheckpoint } from '@dwcp/wasm/durable'
+import { inspectCheckpoint } from '@dwcp/wasm/internal/durable'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { pipes } from '../counted-pipes.ts'
 import { newDirectory, openStore, run, started } from './store-lab.ts'
@@ -13,7 +13,7 @@ import { newDirectory, openStore, run, started } from './store-lab.ts'
 // Test files share their modules, and these must see the counted pipes.
 vi.hoisted(() => vi.resetModules())
 afterAll(() => void vi.resetModules())
-vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
+vi.mock('@dwcp/native-rdma/internal/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 // These workers end soon after they were filled. Node 20 then aborts now and then, if another thread still optimises their code.
 setFlagsFromString('--no-concurrent-recompilation')

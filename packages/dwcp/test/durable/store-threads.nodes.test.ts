@@ -2,7 +2,7 @@
 
 import { Worker } from 'node:worker_threads'
 import { kv } from '@dwcp/wasm'
-import { inspectCheckpoint } from '@dwcp/wasm/durable'
+import { inspectCheckpoint } from '@dwcp/wasm/internal/durable'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ask, COUNT, counting, SPIN, TRAP } from './counting-program.ts'
 import { Counter, KV, openStore, putLarge, reached, run, started } from './store-lab.ts'

@@ -123,7 +123,8 @@ test.runIf(process.platform === 'linux')('a node runs in a worker, and holds no 
   const nodes = new TestNodes()
   const options = { id: 'a', dataDirectory: join(nodes.home, 'a'), plaintext: true, control: true, group: { members: ['a'] } } as const
   const code = `const { parentPort, workerData } = require('node:worker_threads')
-    const { kv, loadWorkload, startNode } = require(${JSON.stringify(BUILT)})
+    const { startNode } = require(${JSON.stringify(BUILT)})
+    const { kv, loadWorkload } = require(${JSON.stringify(join(BUILT, '..', 'samples.cjs'))})
     startNode(workerData).then(async (node) => {
       await node.run(await loadWorkload('kv'), { id: 'store', durable: true })
       await node.request('store', kv.put('key', Uint8Array.of(7)))

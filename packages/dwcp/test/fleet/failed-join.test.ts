@@ -1,7 +1,7 @@
 import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
-import type { DwcpNode, Health } from '../../src/index.ts'
+import type { DwcpNode, Health } from '../../src/internal.ts'
 import { createCluster } from '../cluster.ts'
 import { acquainted, TestNodes } from './nodes.ts'
 

@@ -4,17 +4,8 @@ import { join } from 'node:path'
 import { readGroupSettings } from '@dwcp/security'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import {
-  type DwcpNode,
-  enroll,
-  foundCluster,
-  installBundle,
-  type NodeGroupOptions,
-  openIdentity,
-  openTrustStore,
-  revokeMember,
-  startNode,
-} from '../../src/index.ts'
+import { enroll, foundCluster, installBundle, openIdentity, openTrustStore, revokeMember } from '../../src/entries/security.ts'
+import { type DwcpNode, type NodeGroupOptions, startNode } from '../../src/index.ts'
 
 const WAIT = { timeout: 60_000 }
 const LONG = { timeout: 180_000 }

@@ -1,7 +1,7 @@
 // The places at which a node waits for a QEMU or a worker. Each takes ten seconds of waiting, so all are tried side by side.
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import type { DwcpNode, Health } from '../../src/index.ts'
+import type { DwcpNode, Health } from '../../src/internal.ts'
 import { TestNodes } from '../fleet/nodes.ts'
 import { host, openSite, type Site } from './tiny-machines.ts'
 

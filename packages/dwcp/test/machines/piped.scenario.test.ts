@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { appendFile, readFile, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { pipes } from '../counted-pipes.ts'
 import { answer, durableOn, expectSameDisks, killHost, openTrio, SOON, whole } from './kept-sites.ts'
@@ -11,7 +11,7 @@ import { host } from './tiny-machines.ts'
 // Test files share their modules, and these must see the counted pipes.
 vi.hoisted(() => vi.resetModules())
 afterAll(() => void vi.resetModules())
-vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
+vi.mock('@dwcp/native-rdma/internal/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('a pipe', { timeout: 90_000 }, () => {
   test('carries the files of a machine that is off, without their holes, and with their short last pages', async () => {

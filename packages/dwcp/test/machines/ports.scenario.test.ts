@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Health } from '../../src/index.ts'
+import type { Health } from '../../src/internal.ts'
 import { host, openSite } from './tiny-machines.ts'
 
 const SOON = { timeout: 30_000 }

@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { killQemusIn } from '@dwcp/compliance'
 import type { Durability, HostingDriver, HostingTarget, HostTraits, ReplicaDisk } from '@dwcp/interface'
-import { createQemuDriver, inspectHost, type MachineHost, machineDirectory } from '@dwcp/machines'
+import { createQemuDriver, inspectHost, type MachineHost, machineDirectory } from '@dwcp/machines/internal'
 import { expect, onTestFinished } from 'vitest'
 import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Health } from '../../src/index.ts'
+import type { Health } from '../../src/internal.ts'
 import { answer, expectSameDisks, keeps, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { host } from './tiny-machines.ts'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { buildProgram } from '@dwcp/program'
-import { moduleTraits } from '@dwcp/wasm'
+import { moduleTraits } from '@dwcp/wasm/internal'
 import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 

@@ -1,5 +1,5 @@
 // Which releases an object that has slept passes. The clock of the test kit stands still, so the sweep never reaches the last objects.
-import { customSection } from '@dwcp/wasm'
+import { customSection } from '@dwcp/wasm/internal'
 import { expect, test } from 'vitest'
 import { testProgram } from '../../src/entries/testing.ts'
 import { buildSource } from '../sleepers/builds.ts'

@@ -1,5 +1,5 @@
 // What the build and the upgrade refuse of migrations. The classes run in the test kit, which has the engine of a node.
-import { moduleTraits } from '@dwcp/wasm'
+import { moduleTraits } from '@dwcp/wasm/internal'
 import { describe, expect, test } from 'vitest'
 import { testProgram } from '../../src/entries/testing.ts'
 import { buildSource } from '../sleepers/builds.ts'

@@ -1,7 +1,8 @@
 // A process on a host of the NAT lab. It runs a node or clients, as its parent asks.
 import { openSync, readFileSync, writeSync } from 'node:fs'
 import { answerParent } from '@dwcp/sim/process'
-import { connectClient, openIdentity, startNode } from '../../dist/index.js'
+import { connectClient, startNode } from '../../dist/index.js'
+import { openIdentity } from '../../dist/security.js'
 
 const workload = 'ledger'
 let node

@@ -7,7 +7,8 @@ import { buildProgram } from '@dwcp/program'
 import { type HiddenHost, type LabHost, type LabRouter, type NatLab, openNatLab } from '@dwcp/sim/nat'
 import type { AnsweringProcess } from '@dwcp/sim/process'
 import { onTestFinished } from 'vitest'
-import { enroll, foundCluster, installBundle, type NodeOptions, openIdentity } from '../../src/index.ts'
+import { enroll, foundCluster, installBundle, openIdentity } from '../../src/entries/security.ts'
+import type { NodeOptions } from '../../src/index.ts'
 
 export const RELAY = 'relay'
 const PORT = 7400

@@ -1,6 +1,6 @@
 import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import { loadWorkload } from '../../src/index.ts'
+import { loadWorkload } from '../../src/entries/samples.ts'
 import { TestNodes } from '../fleet/nodes.ts'
 
 test('a log warns of a member that is down, and no longer when that has been removed', { timeout: 120_000 }, async () => {

@@ -1,6 +1,6 @@
 // What a node does so that a class gives out no random value twice, and keeps the hashes that it has stored.
 import { Readable } from 'node:stream'
-import { decodeResult, encodeCall } from '@dwcp/program/wire'
+import { decodeResult, encodeCall } from '@dwcp/program/internal/wire'
 import type { DurableWorkload } from '@dwcp/wasm/durable'
 import { describe, expect, test } from 'vitest'
 import { openStore, run, started } from '../durable/store-lab.ts'

@@ -1,5 +1,5 @@
 import { type ClassLab, classCompliance } from '@dwcp/compliance'
-import { encodeEnv } from '@dwcp/program/wire'
+import { encodeEnv } from '@dwcp/program/internal/wire'
 import { Engine } from '../../src/testing/engine.ts'
 import { buildRoom, SHARED_HEAP } from './builds.ts'
 

@@ -1,6 +1,6 @@
 // DWCP_FULL_SHARD_STEPS is the number of random steps at the limit. DWCP_SEED draws the same steps again.
 import { randomBytes } from 'node:crypto'
-import { decodePiece, decodeResult, encodeBodyRead, encodeCall, encodeEnv, encodeHttpRequest, streamOf } from '@dwcp/program/wire'
+import { decodePiece, decodeResult, encodeBodyRead, encodeCall, encodeEnv, encodeHttpRequest, streamOf } from '@dwcp/program/internal/wire'
 import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
 import type { DurableWorkload } from '@dwcp/wasm/durable'
 import { expect, test } from 'vitest'

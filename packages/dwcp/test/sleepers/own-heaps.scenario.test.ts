@@ -1,4 +1,4 @@
-import { moduleTraits } from '@dwcp/wasm'
+import { moduleTraits } from '@dwcp/wasm/internal'
 import { expect, test } from 'vitest'
 import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/entries/testing.ts'
 import { buildRoom, buildVersion, CROWD, SHARED_HEAP } from './builds.ts'

@@ -1,5 +1,5 @@
 // How much of a shard 600 objects with 12 MB of random bytes take. docs/reference/shard-sizes.md states the figures.
-import { decodeResult, encodeCall } from '@dwcp/program/wire'
+import { decodeResult, encodeCall } from '@dwcp/program/internal/wire'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { openStore, run } from '../durable/store-lab.ts'

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { type DwcpNode, hasUpgradedMethod, loadWorkload, startNode } from '../../src/index.ts'
+import { loadWorkload } from '../../src/entries/samples.ts'
+import { type DwcpNode, hasUpgradedMethod, startNode } from '../../src/internal.ts'
 import { buildSource } from './builds.ts'
 
 interface Wallet {

@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { namesOf } from '@dwcp/control'
+import { namesOf } from '@dwcp/control/internal'
 import type { FleetMigrateOptions, FleetMigrationReport } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Parts } from '../parts.js'

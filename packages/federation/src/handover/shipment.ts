@@ -1,5 +1,5 @@
 import { LinkedAbort, unlessAborted } from '@dwcp/base'
-import { createPrecopyPolicy, type Departure, type FleetMigrateOptions } from '@dwcp/core'
+import { createPrecopyPolicy, type Departure, type FleetMigrateOptions } from '@dwcp/core/internal'
 import { DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { Parts } from '../parts.js'
 import { type Attempt, encodeRecords, type Manifest, noAnswer, STEP_TIMEOUT_MS, sendMessage, stepLimit } from './messages.js'

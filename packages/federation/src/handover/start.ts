@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { namesOf, rankPeers } from '@dwcp/control'
+import { namesOf, rankPeers } from '@dwcp/control/internal'
 import { defineOperation, type FleetMigrateOptions, type FleetMigrationReport } from '@dwcp/core'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'

@@ -1,5 +1,5 @@
 import { isRecord } from '@dwcp/base'
-import { type OperationCaller, ROLES, type Role } from '@dwcp/core'
+import { type OperationCaller, ROLES, type Role } from '@dwcp/core/internal'
 import { gatewayError } from '../errors.js'
 
 /** One role of a user, in the whole fleet or in a tenant. */

@@ -1,5 +1,5 @@
 import { isRecord, messageOf, sleep } from '@dwcp/base'
-import { ROLES, type Role } from '@dwcp/core'
+import { ROLES, type Role } from '@dwcp/core/internal'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { createLocalJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
 import { gatewayError, tokenExpired } from '../errors.js'

@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import { checkObject, unlessAborted } from '@dwcp/base'
-import { type DwcpNode, defineOperation, ROLES } from '@dwcp/core'
 import type { Kv, KvEntry } from '@dwcp/core/consensus'
+import { type DwcpNode, defineOperation, ROLES } from '@dwcp/core/internal'
 import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { gatewayError, tokenExpired } from '../errors.js'

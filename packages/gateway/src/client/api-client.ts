@@ -1,6 +1,6 @@
 // This file runs in browsers too, so it uses only what they have.
 import type { Operations, PreviewedOperation, WorkloadCalls } from '@dwcp/client'
-import { callOperation, callsOver, holdLock, noAnswer, openApi, resumingJobs, workloadCalls } from '@dwcp/client/transport'
+import { callOperation, callsOver, holdLock, noAnswer, openApi, resumingJobs, workloadCalls } from '@dwcp/client/internal/transport'
 import type { DryRun } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'

@@ -1,5 +1,5 @@
 // The client of a class's sockets. It runs in browsers, so it uses nothing of Node.
-import { standInOf } from '@dwcp/program/wire'
+import { standInOf } from '@dwcp/program/internal/wire'
 import { Connection, type ConnectOptions, type SocketEntry, type SocketFeedOptions } from './connection.js'
 
 /** A feed of a session. Each loop over it begins with the oldest event that the feed has kept, and then waits for more. */

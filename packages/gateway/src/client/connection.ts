@@ -1,5 +1,5 @@
 /* oxlint-disable unicorn/prefer-add-event-listener -- A socket has one listener of each kind, which must go when it is given up. */
-import { readValue, writeValue } from '@dwcp/program/wire'
+import { readValue, writeValue } from '@dwcp/program/internal/wire'
 import { BEAT_MS, ENDED, PROTOCOL, RESUME, RESUMING, SAYS_GOODBYE } from '../sockets/protocol.js'
 
 /** Where a connection stands. `closed` is final. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { ProgramCalls, ProgramRequest, ProgramResponse, WorkloadRequestOptions } from '@dwcp/core'
-import { isDwcpError, type Logger, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface'
+import { isDwcpError, type Logger, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface/internal'
 import { gatewayError } from '../errors.js'
 import { startOf } from './feeds.js'
 

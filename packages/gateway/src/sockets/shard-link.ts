@@ -3,7 +3,7 @@ import { isArrayBuffer, isUint8Array } from 'node:util/types'
 import { codeOf, sleep } from '@dwcp/base'
 import type { ProgramCalls, ProgramTarget } from '@dwcp/core'
 import { type Clock, isDwcpError } from '@dwcp/interface'
-import { readValue, SOCKETS_METHOD, type SocketNotice, type SocketOrder, type SocketRequest, toJson } from '@dwcp/program/wire'
+import { readValue, SOCKETS_METHOD, type SocketNotice, type SocketOrder, type SocketRequest, toJson } from '@dwcp/program/internal/wire'
 import { ENDED, RESTART, RESUMING } from './protocol.js'
 import { frameOf, orderOf, type Socket } from './socket.js'
 

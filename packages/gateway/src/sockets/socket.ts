@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import { type Clock, isObjectName } from '@dwcp/interface'
+import { type Clock, isObjectName } from '@dwcp/interface/internal'
 import type { SocketOrder } from '@dwcp/program/wire'
 import type { WebSocket } from 'ws'
 import { PROTOCOL } from './protocol.js'

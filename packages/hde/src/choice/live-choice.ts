@@ -1,5 +1,5 @@
 import type { Clock } from '@dwcp/interface'
-import { type PackedPages, tagPages } from '@dwcp/native-rdma/codec'
+import { type PackedPages, tagPages } from '@dwcp/native-rdma/internal/codec'
 import { type ChooserOptions, MethodChooser, type Question } from './chooser.js'
 import { allowedMethods, PAGE_METHODS, type PageMethod } from './methods.js'
 import { PageSampler, type PagesSample, pagesWorthSampling } from './page-features.js'

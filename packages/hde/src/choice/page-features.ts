@@ -1,4 +1,4 @@
-import { TAGS_PER_PAGE, type tagPages } from '@dwcp/native-rdma/codec'
+import { TAGS_PER_PAGE, type tagPages } from '@dwcp/native-rdma/internal/codec'
 
 /** The most pages that are examined. If a sample has more, its first ones are. */
 const SAMPLE_PAGES = 16

@@ -1,4 +1,4 @@
-import { tagPages } from '@dwcp/native-rdma/codec'
+import { tagPages } from '@dwcp/native-rdma/internal/codec'
 import { describe, expect, test } from 'vitest'
 import { MethodChooser } from './chooser.ts'
 import { placeOf, predictCosts } from './cost-model.ts'

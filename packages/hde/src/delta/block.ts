@@ -1,6 +1,6 @@
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import { zstdCompress } from '@dwcp/native-rdma/codec'
-import { type DeltaStreams, deltaApply, deltaMatch, deltaReference } from '@dwcp/native-rdma/delta'
+import { type DeltaStreams, deltaApply, deltaMatch, deltaReference } from '@dwcp/native-rdma/internal/delta'
 import { corrupt, limitExceeded, unlessCorrupt } from '../errors.js'
 import type { DeltaKernels } from '../kernels.js'
 import { CODECS, checkMethod, NOTHING, type Packed, packStream, REFERRING, unpack } from '../packing.js'

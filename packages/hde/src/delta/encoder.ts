@@ -1,7 +1,7 @@
 import { isUint8Array } from 'node:util/types'
 import { checkBoolean, checkFunction, checkString } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
-import { releaseBody } from '@dwcp/native-rdma/delta'
+import { releaseBody } from '@dwcp/native-rdma/internal/delta'
 import { checkBase, checkBaselines, checkLength, checkOptions, checkSource } from '../arguments.js'
 import { type DeltaKernels, deltaKernelsOnce } from '../kernels.js'
 import { type BaselineSource, baseHashOf, bytesBase, type DeltaBase, readOver } from './base.js'

@@ -1,4 +1,4 @@
-import { PAGE_KIND_CODES, scanPages } from '@dwcp/native-rdma/codec'
+import { PAGE_KIND_CODES, scanPages } from '@dwcp/native-rdma/internal/codec'
 import type { DeltaKernels } from '../kernels.js'
 import { bytesBase, type DeltaBase } from './base.js'
 import { encodeBlock } from './block.js'

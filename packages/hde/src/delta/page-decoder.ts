@@ -1,5 +1,5 @@
 import type { ByteReader } from '@dwcp/base'
-import type { PageImage, PageImages } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageImages } from '@dwcp/native-rdma/internal/codec'
 import { corrupt, limitExceeded } from '../errors.js'
 import type { DeltaKernels } from '../kernels.js'
 import { FRAME_KINDS, openFrame } from '../state/frame.js'

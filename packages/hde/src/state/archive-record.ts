@@ -1,5 +1,5 @@
 import { ByteWriter } from '@dwcp/base'
-import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageRegion } from '@dwcp/native-rdma/internal/codec'
 import type { DeltaBase } from '../delta/base.js'
 import { corrupt, unsupportedVersion } from '../errors.js'
 import { readerOf } from '../reader-of.js'

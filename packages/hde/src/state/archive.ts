@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Digest, Logger } from '@dwcp/interface'
-import type { PageImage, PageImages } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageImages } from '@dwcp/native-rdma/internal/codec'
 import { CODECS, NOTHING } from '../packing.js'
 import { isDigest } from '../reader-of.js'
 import type { BaselineStore } from '../store/store.js'

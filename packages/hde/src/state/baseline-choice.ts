@@ -1,5 +1,5 @@
 import type { Digest, StateChunk } from '@dwcp/interface'
-import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageRegion } from '@dwcp/native-rdma/internal/codec'
 import { fitsRegions } from './layout.js'
 
 /** How many of the first pages of a workload are compared with each baseline. They are taken at even distances. */

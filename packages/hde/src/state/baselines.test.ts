@@ -1,6 +1,6 @@
 import type { Digest } from '@dwcp/interface'
-import { loadPageImages, type PageImage } from '@dwcp/native-rdma/codec'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { loadPageImages, type PageImage } from '@dwcp/native-rdma/internal/codec'
 import { expect, test } from 'vitest'
 import { Baselines } from './baselines.js'
 import { numberPages } from './layout.js'

@@ -1,5 +1,5 @@
 import type { Digest } from '@dwcp/interface'
-import type { PageImage } from '@dwcp/native-rdma/codec'
+import type { PageImage } from '@dwcp/native-rdma/internal/codec'
 
 /** This is added to the size of each baseline, so that the limit also bounds the number of empty ones. */
 const BASELINE_FIXED_BYTES = 4096

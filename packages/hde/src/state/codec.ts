@@ -11,7 +11,7 @@ import {
   withMethods,
 } from '@dwcp/base'
 import { type Clock, type DecodeLimits, type Digest, type LinkId, type Logger, type StateCodec, systemClock } from '@dwcp/interface'
-import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageRegion } from '@dwcp/native-rdma/internal/codec'
 import { checkLimit, checkOptions } from '../arguments.js'
 import { LiveChoice } from '../choice/live-choice.js'
 import { type Kernels, loadKernels } from '../kernels.js'

@@ -1,5 +1,5 @@
 import type { PageCopy } from '@dwcp/interface'
-import { lz4Compress, type PackedPages, type PageBatch, zstdCompress } from '@dwcp/native-rdma/codec'
+import { lz4Compress, type PackedPages, type PageBatch, zstdCompress } from '@dwcp/native-rdma/internal/codec'
 import { CODECS } from '../packing.js'
 import { HASH_BYTES } from './frame.js'
 

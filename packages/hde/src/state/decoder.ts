@@ -1,5 +1,5 @@
 import { type DecodeLimits, type Decoder, type Digest, DwcpError, type StateChunk } from '@dwcp/interface'
-import type { PageImage, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageRegion } from '@dwcp/native-rdma/internal/codec'
 import { corrupt, type HdeErrorCode } from '../errors.js'
 import type { Kernels } from '../kernels.js'
 import { NOTHING } from '../packing.js'

@@ -1,6 +1,6 @@
 import type { Digest, Encoder, StateChunk } from '@dwcp/interface'
-import type { PageImage } from '@dwcp/native-rdma/codec'
-import { releaseBody } from '@dwcp/native-rdma/delta'
+import type { PageImage } from '@dwcp/native-rdma/internal/codec'
+import { releaseBody } from '@dwcp/native-rdma/internal/delta'
 import type { LiveChoice } from '../choice/live-choice.js'
 import { limitExceeded } from '../errors.js'
 import type { Kernels } from '../kernels.js'

@@ -1,5 +1,5 @@
 import { DwcpError, type LentMemory, type Region } from '@dwcp/interface'
-import type { PageImage, PageImages, PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageImages, PageRegion } from '@dwcp/native-rdma/internal/codec'
 import { type HdeErrorCode, limitExceeded } from '../errors.js'
 
 const PAGE_BYTES_MIN = 64

@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import type { PageImage, PageReader } from '@dwcp/native-rdma/codec'
+import type { PageImage, PageReader } from '@dwcp/native-rdma/internal/codec'
 import { corrupt, unlessCorrupt } from '../errors.js'
 import type { Kernels } from '../kernels.js'
 import { CODECS, checkMethod, NOTHING, PAGE_DELTA } from '../packing.js'

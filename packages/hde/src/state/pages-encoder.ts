@@ -1,5 +1,5 @@
 import type { PageCopy } from '@dwcp/interface'
-import type { PageBatch, PageImage, TakenPages } from '@dwcp/native-rdma/codec'
+import type { PageBatch, PageImage, TakenPages } from '@dwcp/native-rdma/internal/codec'
 import type { LiveChoice } from '../choice/live-choice.js'
 import type { Kernels } from '../kernels.js'
 import { CODECS, PAGE_DELTA } from '../packing.js'

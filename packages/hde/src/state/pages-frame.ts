@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
 import type { EncoderStats } from '@dwcp/interface'
-import type { PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageRegion } from '@dwcp/native-rdma/internal/codec'
 import { corrupt, limitExceeded } from '../errors.js'
 import { PAGE_DELTA } from '../packing.js'
 

@@ -1,4 +1,4 @@
-import type { PackedPages, PackOptions, PageBatch } from '@dwcp/native-rdma/codec'
+import type { PackedPages, PackOptions, PageBatch } from '@dwcp/native-rdma/internal/codec'
 import type { LiveChoice } from '../choice/live-choice.js'
 import type { PageMethod } from '../choice/methods.js'
 import type { PagesSample } from '../choice/page-features.js'

@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '@dwcp/base'
 import type { Digest } from '@dwcp/interface'
-import type { PageRegion } from '@dwcp/native-rdma/codec'
+import type { PageRegion } from '@dwcp/native-rdma/internal/codec'
 import { corrupt } from '../errors.js'
 import { readDigest } from '../reader-of.js'
 

@@ -1,5 +1,5 @@
 import type * as Codec from '@dwcp/native-rdma/codec'
-import type * as Delta from '@dwcp/native-rdma/delta'
+import type * as Delta from '@dwcp/native-rdma/internal/delta'
 import { vi } from 'vitest'
 import type * as Hde from '../../src/index.ts'
 import type * as DiskStore from '../../src/store/disk-store.ts'
@@ -25,7 +25,7 @@ export async function modulesOn(backend: Backend): Promise<Modules> {
   const hde = await import('../../src/index.ts')
   const diskStore = await import('../../src/store/disk-store.ts')
   const codec = await import('@dwcp/native-rdma/codec')
-  const delta = await import('@dwcp/native-rdma/delta')
+  const delta = await import('@dwcp/native-rdma/internal/delta')
   const { kind, reason } = delta.deltaBackend()
   if (kind !== (backend === 'native' ? 'native' : 'js')) {
     // Without the addon, the JavaScript code is tested against itself. This is an error only in CI.

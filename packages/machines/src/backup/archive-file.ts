@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises'
 import { ByteWriter, writeAll } from '@dwcp/base'
 import { announcedRuns, fileRefusal, frameHeader, readFrames } from '@dwcp/base/moves'
 import type { PageSink, PageSource, ReceiveRun, RunSender } from '@dwcp/interface'
-import { copyRuns, createFileHash, recordSink } from '@dwcp/native-rdma/pipe'
+import { copyRuns, createFileHash, recordSink } from '@dwcp/native-rdma/internal/pipe'
 import { diskRefusal } from '../qemu/stream/nbd-client.js'
 import { invalid } from './archive-input.js'
 

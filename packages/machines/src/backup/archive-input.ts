@@ -2,7 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { readInto } from '@dwcp/base'
 import { DwcpError, type FileHash, type PageSource, type StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { createFileHash, type FileExtent, fileSource, hasFileHashes } from '@dwcp/native-rdma/pipe'
+import { createFileHash, type FileExtent, fileSource, hasFileHashes } from '@dwcp/native-rdma/internal/pipe'
 
 type HashStream = ReturnType<Awaited<ReturnType<typeof loadHash>>['stream']>
 

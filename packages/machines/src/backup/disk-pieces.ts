@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { PIPED_PAGES } from '@dwcp/base/moves'
-import { nbdSource } from '@dwcp/native-rdma/pipe'
+import { nbdSource } from '@dwcp/native-rdma/internal/pipe'
 import type { ChangedRange } from '../disks/changed-ranges.js'
 import type { DiskRange, NbdClient } from '../qemu/stream/nbd-client.js'
 import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'

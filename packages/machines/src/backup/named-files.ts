@@ -5,7 +5,7 @@ import { basename, dirname, isAbsolute, relative, resolve, sep } from 'node:path
 import { PAGE_BYTES, PIPED_PAGES, pageRange } from '@dwcp/base/moves'
 import type { ArchiveOptions } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { createFileHash, fileSource } from '@dwcp/native-rdma/pipe'
+import { createFileHash, fileSource } from '@dwcp/native-rdma/internal/pipe'
 import type { DiskStatus } from '../disks/disk-bitmaps.js'
 import { digestOfBase, filesOfBase, requireSameBases } from '../disks/disk-images.js'
 import { readLineage } from '../disks/lineage.js'

@@ -1,7 +1,7 @@
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { writeAll } from '@dwcp/base'
-import { copyRuns, type FileExtent, fileSink, fileSource } from '@dwcp/native-rdma/pipe'
+import { copyRuns, type FileExtent, fileSink, fileSource } from '@dwcp/native-rdma/internal/pipe'
 import { DiskRoom } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
 import { PAGE_BYTES } from '../qemu/stream/stream-format.js'

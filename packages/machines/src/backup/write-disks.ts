@@ -1,6 +1,6 @@
 import { PAGE_BYTES } from '@dwcp/base/moves'
 import type { ArchiveRestoreOptions } from '@dwcp/interface'
-import { hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
+import { hasFileHashes, nbdSink } from '@dwcp/native-rdma/internal/pipe'
 import type { DiskRoom } from '../disks/disk-room.js'
 import { type ServedImage, serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'

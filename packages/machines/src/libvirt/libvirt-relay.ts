@@ -19,7 +19,7 @@ import {
   type RequestClient,
   type StateCodec,
   systemClock,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import { receiveMemory, sendMemory } from './memory-stream.js'
 import {
   baselineName,

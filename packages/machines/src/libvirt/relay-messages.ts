@@ -1,7 +1,7 @@
 // What the relays of two nodes tell each other (docs/wire/machines.md). No message has a path: each end makes its own from the token.
 import { join } from 'node:path'
 import { Count, DigestSchema, frameHeader, Name, parserOf } from '@dwcp/base/moves'
-import type { Digest, Parser } from '@dwcp/interface'
+import type { Digest, Parser } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 
 export const QUESTION_CHANNEL = 'libvirt'

@@ -1,4 +1,4 @@
-import type { MappedBlock } from '@dwcp/native-rdma/pipe'
+import type { MappedBlock } from '@dwcp/native-rdma/internal/pipe'
 import * as v from 'valibot'
 import type { QemuProcess } from '../qemu/qemu-process.js'
 

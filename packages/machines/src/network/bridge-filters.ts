@@ -1,7 +1,7 @@
 // The filters through which a node gets and gives the frames of a durable guest on a bridge (docs/wire/bridges.md).
 import { close, writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { borrowDescriptor } from '@dwcp/native-rdma/pipe'
+import { borrowDescriptor } from '@dwcp/native-rdma/internal/pipe'
 import { NETDEV, tapDescriptorsOf } from './bridge-card.js'
 import { NO_DATA } from './packets.js'
 

@@ -1,6 +1,6 @@
 // The messages by which nodes exchange frames (docs/wire/frames.md).
 import { isUint8Array } from 'node:util/types'
-import { decodeBounded, type GuestNetworkSite, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import { decodeBounded, type GuestNetworkSite, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface/internal'
 import { decode, encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
 import type { AskedNames } from './allowed-calls.js'

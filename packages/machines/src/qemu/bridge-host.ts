@@ -1,7 +1,7 @@
 // What a host needs to put a guest on a bridge. QEMU's helper makes the tap device, so that the node needs no privilege of its own.
 import { accessSync, closeSync, constants, existsSync, statSync } from 'node:fs'
 import { messageOf, readFileLimited } from '@dwcp/base'
-import { borrowDescriptor } from '@dwcp/native-rdma/pipe'
+import { borrowDescriptor } from '@dwcp/native-rdma/internal/pipe'
 import * as v from 'valibot'
 import { TUN, tapDescriptorsOf } from '../network/bridge-card.js'
 import { Bridge } from './definition.js'

@@ -3,7 +3,7 @@ import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { unlessAborted } from '@dwcp/base'
-import { passSocket } from '@dwcp/native-rdma/pipe'
+import { passSocket } from '@dwcp/native-rdma/internal/pipe'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
 

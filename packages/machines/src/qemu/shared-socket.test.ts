@@ -5,7 +5,7 @@ import { closeSync, mkdtempSync, readSync, rmSync, writeFileSync } from 'node:fs
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { inspectHost, qemuProgram } from './host.ts'
 import { Qmp } from './qmp.ts'

@@ -13,8 +13,8 @@ import {
   type Workload,
   type WorkloadManifest,
   type WorkloadTarget,
-} from '@dwcp/interface'
-import { releaseBody } from '@dwcp/native-rdma/memory'
+} from '@dwcp/interface/internal'
+import { releaseBody } from '@dwcp/native-rdma/internal/memory'
 import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
 import { isDurable, type Outcome, type PrepareAnswer } from './migration-messages.js'
 import type { PipeReceiver } from './pipe-receiver.js'

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os'
 import { LinkedAbort, messageOf, sleepUntilAborted } from '@dwcp/base'
 import { PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import type { Clock, LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
-import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
+import { copyRuns, imageSink } from '@dwcp/native-rdma/internal/pipe'
 
 const MAX_THREADS = 4
 /** How long writing a baseline file is put off. It would compete with the workload's first answers, and with the other moves of a drain. */

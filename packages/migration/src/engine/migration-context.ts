@@ -9,7 +9,7 @@ import type {
   RequestClient,
   StateCodec,
   WorkloadDriver,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { LeftBaselines } from './left-baselines.js'
 import type { MigrationQuestion } from './migration-messages.js'
 import type { AwaitedReplies } from './replies.js'

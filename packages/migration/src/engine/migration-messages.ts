@@ -1,5 +1,5 @@
 import { Count, DigestSchema, Name, parserOf, Reason } from '@dwcp/base/moves'
-import type { Digest, Grant, NodeId, Parser, WorkloadId, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, Grant, NodeId, Parser, WorkloadId, WorkloadManifest } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 
 /** What a source asks a target in the course of one migration. */

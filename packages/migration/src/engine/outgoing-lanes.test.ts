@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { describe, expect, test } from 'vitest'
 import type { MigrationContext } from './migration-context.ts'
 import { OutgoingLanes } from './outgoing-lanes.ts'

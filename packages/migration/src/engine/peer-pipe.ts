@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import type { Lanes, Logger, MessageTransport, NodeId, PeerPipe, TrafficClass } from '@dwcp/interface'
-import { openPipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { openPipe, pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 
 interface PeerPipeContext {
   readonly transport: MessageTransport

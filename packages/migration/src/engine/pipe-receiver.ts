@@ -9,8 +9,8 @@ import {
   type PipeRun,
   type WorkloadManifest,
   type WorkloadTarget,
-} from '@dwcp/interface'
-import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+} from '@dwcp/interface/internal'
+import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import type { MigrationContext } from './migration-context.js'
 import { PipeTotals } from './pipe-totals.js'
 

@@ -1,7 +1,7 @@
 import { onAbort, sleep } from '@dwcp/base'
 import { encodePipeRun, PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import { isDwcpError, type Lanes, type PagePipe, type Region } from '@dwcp/interface'
-import { openPipe, type Pipe } from '@dwcp/native-rdma/pipe'
+import { openPipe, type Pipe } from '@dwcp/native-rdma/internal/pipe'
 import type { MigrationContext } from './migration-context.js'
 import { PipeTotals } from './pipe-totals.js'
 import type { HeldStates } from './prepare-target.js'

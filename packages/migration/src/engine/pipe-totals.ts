@@ -1,6 +1,6 @@
 import { PIPE_PAGE_BYTES } from '@dwcp/base/moves'
 import type { Digest, EncoderStats } from '@dwcp/interface'
-import type { RunResult } from '@dwcp/native-rdma/pipe'
+import type { RunResult } from '@dwcp/native-rdma/internal/pipe'
 
 /** The sums over all runs at one end of a pipe. */
 export class PipeTotals {

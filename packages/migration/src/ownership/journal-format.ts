@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import { DwcpError, decodeBounded, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, decodeBounded, type WorkloadId } from '@dwcp/interface/internal'
 import { decode, encode } from '@msgpack/msgpack'
 import { type OwnershipRecord, parseRecord } from './ownership-record.js'
 

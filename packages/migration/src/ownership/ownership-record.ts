@@ -1,5 +1,5 @@
 import { Count, Name, parserOf, Reason } from '@dwcp/base/moves'
-import type { NodeId, Parser, WorkloadId } from '@dwcp/interface'
+import type { NodeId, Parser, WorkloadId } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 
 /**

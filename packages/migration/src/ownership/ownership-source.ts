@@ -1,5 +1,5 @@
 import { messageOf } from '@dwcp/base'
-import { DwcpError, type Grant, type Logger, type NodeId, type RequestClient, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type Grant, type Logger, type NodeId, type RequestClient, type WorkloadId } from '@dwcp/interface/internal'
 import type { KnownRecords } from './known-records.js'
 import { type Attempt, carriedFields, type OwnershipAnswer, type OwnershipQuestion, parseAnswer } from './ownership-record.js'
 import { grantOf, type Held, type Moved, type Offered, requireHeld, wrongEpoch } from './workload-grant.js'

@@ -1,4 +1,4 @@
-import type { Clock, Copies, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Clock, Copies, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface/internal'
 import type { Heartbeats } from './heartbeats.js'
 
 /** What {@link Replicator} needs of its node. Call {@link Replicator.review} when one of the functions may give another answer. */

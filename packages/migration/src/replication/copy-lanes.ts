@@ -1,6 +1,6 @@
 import { protocolError } from '@dwcp/base/moves'
 import type { Lanes, MessageTransport, NodeId, ReceiveRun } from '@dwcp/interface'
-import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 
 /** The name of the lanes of a link. Only its owner knows the token. */
 export const lanesOf = (token: number): string => `keeper ${token}`

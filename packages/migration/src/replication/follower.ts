@@ -1,6 +1,6 @@
 import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS, sleep, unlessAborted, untilAnswered } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
-import { encodeEnding, type Grant, type NodeId, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
+import { encodeEnding, type Grant, type NodeId, type StoredWorkload, type WorkloadId } from '@dwcp/interface/internal'
 import { awaitComparison } from './await-comparison.js'
 import { MAX_REPLICAS, type ReplicatorContext } from './context.js'
 import { CopyComparison } from './copy-comparison.js'

@@ -1,4 +1,4 @@
-import { decodeEnding, type Grant, type StoredWorkload } from '@dwcp/interface'
+import { decodeEnding, type Grant, type StoredWorkload } from '@dwcp/interface/internal'
 
 /** Whether a workload has ended without anybody giving up this copy, which may be its last. A machine's disks stay in any case. */
 export function isLeftOver({ ended, epoch, keepers }: Grant, stored: StoredWorkload | undefined): boolean {

@@ -1,5 +1,5 @@
 import { GRACE_MS, LATE_MS, messageOf, onAbort, replicaSilenceMs } from '@dwcp/base'
-import type { Grant, NodeId, ReplicatedWorkload } from '@dwcp/interface'
+import type { Grant, NodeId, ReplicatedWorkload } from '@dwcp/interface/internal'
 import { MAX_REPLICAS, type ReplicatorContext, type Stopwatch } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
 import { DropCheck } from './drop-check.js'

@@ -1,6 +1,6 @@
 import { checkFields, checkFunction, GRACE_MS, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
 import { protocolError, readFrames } from '@dwcp/base/moves'
-import type { Grant, IncomingObject, NodeId, ReplicatedWorkload, WorkloadId } from '@dwcp/interface'
+import type { Grant, IncomingObject, NodeId, ReplicatedWorkload, WorkloadId } from '@dwcp/interface/internal'
 import type { ReplicatorContext, ReplicatorOptions } from './context.js'
 import { Follower, type NodeState } from './follower.js'
 import { Heartbeats } from './heartbeats.js'

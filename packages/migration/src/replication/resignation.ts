@@ -1,5 +1,5 @@
 import { cutOffLimitMs, HEARTBEAT_MS, STALL_MS, stuckLimitMs } from '@dwcp/base'
-import type { Grant, ReplicatedWorkload } from '@dwcp/interface'
+import type { Grant, ReplicatedWorkload } from '@dwcp/interface/internal'
 import type { ReplicatorContext, Stopwatch } from './context.js'
 
 /**

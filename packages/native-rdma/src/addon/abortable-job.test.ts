@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { codecBackend, zstdCompress } from '../codec.ts'
-import { deltaApply, deltaBackend, deltaMatch } from '../delta.ts'
+import { deltaApply, deltaBackend, deltaMatch } from '../internal-delta.ts'
 import { runAbortable } from './native-job.ts'
 
 const signalOf = (controller: AbortController): { readonly signal: AbortSignal } => ({ signal: controller.signal })

@@ -48,7 +48,7 @@ describe.runIf(sharedMemoryBackend().kind === 'native')('shared memory', () => {
   test.runIf(process.getuid?.() === 0)('a process of another user is refused', () => {
     using caller = prepareSharedMemory({ isCaller: true })
     const program = `
-      import { prepareSharedMemory, sharedMemoryBackend } from '${new URL('../../dist/stream.js', import.meta.url).href}'
+      import { prepareSharedMemory, sharedMemoryBackend } from '${new URL('../../dist/internal-stream.js', import.meta.url).href}'
       sharedMemoryBackend()
       process.setuid(65534)
       prepareSharedMemory({ isCaller: false }).open(Uint8Array.of(${caller.invitation.join()}), { bodyBytesMax: new Map() })`

@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { say, seeded } from '../../test/implementations.ts'
 import { loadAddon } from '../addon/addon.ts'
 import { loadHash } from '../hash.ts'
+import { copyRuns, memorySink, memorySource } from '../internal-pipe.ts'
 import { trackDirtyPages } from '../memory.ts'
-import { copyRuns, memorySink, memorySource } from '../pipe.ts'
 import { changedPages, copyPages, lendMemory } from './lent-memory.ts'
 
 const PAGE_BYTES = 4096

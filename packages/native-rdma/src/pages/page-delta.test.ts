@@ -12,7 +12,7 @@ import {
   scanPages,
   TAGS_PER_PAGE,
   tagPages,
-} from '../index.ts'
+} from '../internal.ts'
 import { tagPagesJs } from './page-tags.ts'
 
 const PAGE_BYTES = 512

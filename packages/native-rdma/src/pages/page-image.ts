@@ -17,7 +17,7 @@ import type { PageImages } from './page-image-types.js'
  *
  * @example
  * ```ts
- * import { loadPageImages } from '@dwcp/native-rdma/codec'
+ * import { loadPageImages } from '@dwcp/native-rdma/internal/codec'
  * import { loadHash } from '@dwcp/native-rdma/hash'
  * const images = loadPageImages(await loadHash())
  * const image = images.create([{ pageBytes: 4096, maxPages: 16, firstPage: 0 }])

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { loadBlake3 } from '../hash.ts'
-import { copyRuns, namingSource, openPlacedPages, pipeBackend } from '../pipe.ts'
+import { copyRuns, namingSource, openPlacedPages, pipeBackend } from '../internal-pipe.ts'
 
 const PAGE = 4096
 const key = randomBytes(16)

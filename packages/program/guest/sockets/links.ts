@@ -1,5 +1,5 @@
 // What a shard has for each gateway. A gateway holds one request, whatever the number of its sockets and feeds, and confirms what it has got.
-import { MAX_ANSWER_LENGTH, MAX_UNCONFIRMED_LENGTH, type SocketNotice } from '@dwcp/interface'
+import { MAX_ANSWER_LENGTH, MAX_UNCONFIRMED_LENGTH, type SocketNotice } from '@dwcp/interface/internal'
 import { Feed } from '../../src/feed.js'
 import { answer, type Held } from '../calls.js'
 import { home, tellShard } from '../home.js'

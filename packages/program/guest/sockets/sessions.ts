@@ -1,5 +1,5 @@
 // The lives of sessions: how they lose their link, how they end, and how an upgrade carries them.
-import { LINK_SILENT_SWEEPS, LINK_SWEEP_MS } from '@dwcp/interface'
+import { LINK_SILENT_SWEEPS, LINK_SWEEP_MS } from '@dwcp/interface/internal'
 import { answer, type Held, Refusal, refuse, runAs, turn, whenDone } from '../calls.js'
 import { home, tellShard } from '../home.js'
 import { objects, onForget } from '../objects.js'

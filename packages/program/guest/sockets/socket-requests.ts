@@ -1,6 +1,6 @@
 // Carries out what gateways ask for their sockets. class-protocol.ts of @dwcp/interface has the forms.
 
-import { CLASS_ANSWER, isLinkRequest, type SocketOrder, type SocketRequest } from '@dwcp/interface'
+import { CLASS_ANSWER, isLinkRequest, type SocketOrder, type SocketRequest } from '@dwcp/interface/internal'
 import { Feed } from '../../src/feed.js'
 import { readValue, writeWithin } from '../../src/messages/values.js'
 import { fromBase64 } from '../bytes.js'

@@ -1,5 +1,5 @@
 // What a class is told of its settings and secrets, and how it marks the lines of its log. The runtime shares this file.
-import { nodeRequestHead } from '@dwcp/interface'
+import { nodeRequestHead } from '@dwcp/interface/internal'
 
 /** A secret as a class gets it. The value with the highest `setMs` counts, and null says that it was deleted then. @public */
 export interface EnvSecret {

@@ -1,5 +1,5 @@
 // The host's side of the messages. class-protocol.ts of @dwcp/interface defines them.
-import { BODY_METHOD, CLASS_REQUEST, DwcpError, type FeedWaits, nodeRequestHead } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST, DwcpError, type FeedWaits, nodeRequestHead } from '@dwcp/interface/internal'
 import { type Failure, failureOf } from './failure.js'
 import { ProgramError } from './program-error.js'
 import { readValue, toJson, writeValue } from './values.js'

@@ -39,6 +39,7 @@ const entriesOf = (root: string): string => `simulated.entries = {
   dwcp: () => import('./src/main.ts'),
   'wasm-worker.js': () => import('../${isSplit(root) ? 'wasm/src' : 'migration/src/programs'}/worker/worker.ts'),
   core: () => import('@dwcp/core'),
+  security: () => import('@dwcp/core/security'),
   samples: () => import('@dwcp/core/samples'),
 }`
 /** With this a node prompts a garbage collection, which here would be one of the whole simulator. */

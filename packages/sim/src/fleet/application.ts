@@ -15,6 +15,8 @@ interface Client {
 
 interface Core {
   connectClient(options: object): Promise<Client>
+}
+interface Identities {
   openIdentity(directory: string): Promise<unknown>
   openTrustStore(directory: string): Promise<unknown>
 }
@@ -103,8 +105,9 @@ export class Application {
 
   async #connect(inside: Inside): Promise<{ readonly client: Client; readonly samples: Samples }> {
     const core = await inside.load<Core>('core')
-    const security = this.#fleet.options.identities
-      ? { tls: await core.openIdentity('identity'), trust: await core.openTrustStore('identity') }
+    const identities = this.#fleet.options.identities && (await inside.load<Identities>('security'))
+    const security = identities
+      ? { tls: await identities.openIdentity('identity'), trust: await identities.openTrustStore('identity') }
       : { plaintext: 'trusted-network' }
     const { members, nodes } = this.#fleet
     const client = await core.connectClient({ nodes: (members.length > 0 ? members : nodes).map(({ address }) => address), ...security })

@@ -1,6 +1,6 @@
 import { BATCH_PAGES, BufferPool, PAGE_BYTES, pipeAll } from '@dwcp/base/moves'
 import type { LentMemory, PagePipe, StateChunk } from '@dwcp/interface'
-import { memorySource } from '@dwcp/native-rdma/pipe'
+import { memorySource } from '@dwcp/native-rdma/internal/pipe'
 import type { PageTree } from '../page-tree.js'
 import type { WorkerThread } from './worker-thread.js'
 

@@ -1,7 +1,7 @@
 import { BATCH_PAGES, BufferPool, batchesOf, PAGE_BYTES } from '@dwcp/base/moves'
 import type { Digest, Grant, LentMemory, PageSink, Region, StateChunk, WorkloadManifest, WorkloadTarget } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import { memorySink } from '@dwcp/native-rdma/pipe'
+import { memorySink } from '@dwcp/native-rdma/internal/pipe'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { createPageTree, type PageTree } from '../page-tree.js'

@@ -1,7 +1,7 @@
 // What a node reads from a module without loading it, above all from one that was built from a class (docs/reference/wasm-abi.md).
 
 import { ByteWriter, checkBytes, checkString } from '@dwcp/base'
-import { type ClassMigration, nodeRequestHead } from '@dwcp/interface'
+import { type ClassMigration, nodeRequestHead } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { FIRST_FUNCTIONS } from './host-functions.js'
 import { SECTION } from './module-layout.js'

@@ -1,4 +1,4 @@
-import { EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, nodeRequestHead, noEffectsAnswer } from '@dwcp/interface'
+import { EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, nodeRequestHead, noEffectsAnswer } from '@dwcp/interface/internal'
 import { isRefusal, type Objects } from './objects.js'
 import { badRequest, type ShardHost } from './shard-host.js'
 import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE } from './shard-store.js'

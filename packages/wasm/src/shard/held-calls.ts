@@ -1,4 +1,4 @@
-import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface/internal'
 import { chainStartOf, inOldestChain } from '../module/call-chain.js'
 import { isRefusal, nodeRequest, type Objects, readMessage, refusalAnswer } from './objects.js'
 import { type ObjectRecord, PRESENCE } from './records.js'

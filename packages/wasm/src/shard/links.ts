@@ -6,7 +6,7 @@ import {
   MAX_ANSWER_LENGTH,
   MAX_UNCONFIRMED_LENGTH,
   type SocketOrder,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import type { HeldCalls } from './held-calls.js'
 import { isRefusal, nodeRequest, type Objects, type Refusal } from './objects.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'

@@ -1,4 +1,4 @@
-import { CLASS_ANSWER, type FeedWait, isFeedWaits } from '@dwcp/interface'
+import { CLASS_ANSWER, type FeedWait, isFeedWaits } from '@dwcp/interface/internal'
 import { isRefusal, nodeRequest, type Objects } from './objects.js'
 import { hasRoomForReaders } from './reserve.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
-import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
+import { MAX_ANSWER_LENGTH } from '@dwcp/interface/internal'
 import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE, textIn } from './shard-store.js'
 
 /** Whether the name leads to a heap, and whether it is listed. A heap that is `gone` stays until its last call and timer have ended. */

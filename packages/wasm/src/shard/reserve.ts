@@ -1,5 +1,5 @@
 // Who may use the reserve of a full shard. Reading, deleting and finishing have to go on there, whatever the writers try meanwhile.
-import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface/internal'
 import type { Outcome, Turn } from './heap.js'
 import type { ShardStore } from './shard-store.js'
 

@@ -6,7 +6,7 @@ import {
   noEffectsAnswer,
   SOCKETS_METHOD,
   type UpgradeReport,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import { planMigrations } from '../module/class-migrations.js'
 import { Effects } from './effects.js'
 import { HeldCalls } from './held-calls.js'

@@ -1,6 +1,6 @@
 // Responses for which a full shard has no room. Their pieces are taken from the heap at once, and wait outside of the shard's memory.
 import { createHash } from 'node:crypto'
-import { BODY_METHOD, CLASS_REQUEST, STREAM_TIMEOUT_MS } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST, STREAM_TIMEOUT_MS } from '@dwcp/interface/internal'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
 import { beginsWith, hasRoomForReaders, streamIn } from './reserve.js'
 import { failureAnswer } from './shard-host.js'

@@ -1,4 +1,4 @@
-import { isDwcpError, KEY_LANE } from '@dwcp/interface'
+import { isDwcpError, KEY_LANE } from '@dwcp/interface/internal'
 import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ClientRequests, type MailboxLimits, type MailboxState } from './client-requests.js'

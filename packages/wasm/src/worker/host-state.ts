@@ -1,4 +1,4 @@
-import { decodeBounded } from '@dwcp/interface'
+import { decodeBounded } from '@dwcp/interface/internal'
 import { decode, encode } from '@msgpack/msgpack'
 import { invalidState } from '../errors.js'
 import { SECRET_KEY_BYTES, type SecretRandomState } from '../secret-random.js'

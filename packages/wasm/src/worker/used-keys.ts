@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { KEY_LANE } from '@dwcp/interface'
+import { KEY_LANE } from '@dwcp/interface/internal'
 import { wasmError } from '../errors.js'
 import { laneName } from './lanes.js'
 

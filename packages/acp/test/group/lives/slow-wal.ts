@@ -1,5 +1,5 @@
 import type { SeededRandom } from '@dwcp/sim'
-import { createMemoryWal, type MemoryWalDisk, type Wal } from '../../../src/index.ts'
+import { createMemoryWal, type MemoryWalDisk, type Wal } from '../../../src/internal.ts'
 import { type LogWrite, type StoredState, walError } from '../../../src/wal/wal.ts'
 import type { TurnClock } from './turn-clock.ts'
 

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { writeWholeFile } from '@dwcp/base'
-import type { AuditEvidence, AuditRecord } from '@dwcp/control'
+import type { AuditEvidence, AuditRecord } from '@dwcp/control/internal'
 import type { Command } from '../../command.js'
 import { answerWith } from '../../connection/call.js'
 import type { DirectoryFlags } from '../../connection/node-flags.js'

@@ -1,4 +1,4 @@
-import type { AuditCheck, AuditEvidence } from '@dwcp/control'
+import type { AuditCheck, AuditEvidence } from '@dwcp/control/internal'
 import { harmless } from '../../terminal/harmless.js'
 
 const STYLE = `body { font: 15px/1.5 system-ui, sans-serif; color: #1c2430; background: #fff; max-width: 62em; margin: 2em auto; padding: 0 1em }

@@ -1,6 +1,6 @@
 import { basename, resolve } from 'node:path'
 import { faultOfName, isAbsoluteAnywhere, NAME_FAULTS, system } from '@dwcp/base'
-import type { BackupReport, InPlaceReport } from '@dwcp/control'
+import type { BackupReport, InPlaceReport } from '@dwcp/control/internal'
 import type { Command } from '../../command.js'
 import { answerWith } from '../../connection/call.js'
 import { type DryRunFlags, printDryRun } from '../../connection/dry-run.js'
@@ -127,7 +127,7 @@ async function restore(flags: BackupFlags): Promise<void> {
   if (from === undefined || passphraseFile === undefined || workload !== undefined)
     throw usageError('--identity needs --from and --passphrase-file, and excludes --workload')
   // A member that gains the authority starts nothing a second time.
-  if (!(await import('@dwcp/core')).hasTrustStore(identity)) await confirmRestore(flags)
+  if (!(await import('@dwcp/core/security')).hasTrustStore(identity)) await confirmRestore(flags)
   using signal = listenForInterruption()
   const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, rights, signal })
   const output = outputFor(flags.json)

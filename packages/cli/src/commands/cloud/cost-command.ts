@@ -1,4 +1,4 @@
-import type { CostReport } from '@dwcp/cloud'
+import type { CostReport } from '@dwcp/cloud/internal'
 import type { Command } from '../../command.js'
 import { answerWith, type ControlCaller } from '../../connection/call.js'
 import type { DirectoryFlags } from '../../connection/node-flags.js'

@@ -1,6 +1,6 @@
 import { messageOf, system } from '@dwcp/base'
 import { type Backend, codecBackend, loadHash, type RdmaReport, socketBackend, streamBackend, trackDirtyPages } from '@dwcp/native-rdma'
-import { sharedMemoryBackend } from '@dwcp/native-rdma/stream'
+import { sharedMemoryBackend } from '@dwcp/native-rdma/internal/stream'
 import { formatBytes } from '../../terminal/units.js'
 import { type Finding, missing, ok, warning } from './check.js'
 

@@ -1,5 +1,5 @@
 import { userInfo } from 'node:os'
-import { inspectBridge } from '@dwcp/core/machines'
+import { inspectBridge } from '@dwcp/core/internal/machines'
 import { reachFleet } from '../../connection/reach-fleet.js'
 import { type Finding, missing, ok } from './check.js'
 

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { system } from '@dwcp/base'
-import { findKernel, inspectHost, type MachineHost } from '@dwcp/core/machines'
+import { findKernel, inspectHost, type MachineHost } from '@dwcp/core/internal/machines'
 import { probeRdma } from '@dwcp/native-rdma'
 import * as addon from './addon-checks.js'
 import { checkBridges } from './bridge-check.js'

@@ -1,7 +1,7 @@
 import { mkdtemp, open, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { system } from '@dwcp/base'
-import type { ImageKernel, MachineHost } from '@dwcp/core/machines'
+import type { ImageKernel, MachineHost } from '@dwcp/core/internal/machines'
 import { quantile } from '../../quantile.js'
 import { formatBytes, formatDuration } from '../../terminal/units.js'
 import { type Finding, hostCommand, missing, ok, warning } from './check.js'

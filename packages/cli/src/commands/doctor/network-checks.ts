@@ -3,7 +3,7 @@ import { constants } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { messageOf, readKernelFile } from '@dwcp/base'
-import { descriptorOf, getCongestionControl, setCongestionControl } from '@dwcp/native-rdma'
+import { descriptorOf, getCongestionControl, setCongestionControl } from '@dwcp/native-rdma/internal'
 import { type Finding, hostCommand, missing, ok, warning } from './check.js'
 
 const SETTINGS = '/proc/sys/net'

@@ -1,5 +1,5 @@
 import type { FleetMember, HostTraits } from '@dwcp/core'
-import { imageReach, type MachineHost, readOffer } from '@dwcp/core/machines'
+import { imageReach, type MachineHost, readOffer } from '@dwcp/core/internal/machines'
 import { reachFleet } from '../../connection/reach-fleet.js'
 import { type Finding, missing, ok, warning } from './check.js'
 

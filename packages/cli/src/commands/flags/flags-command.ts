@@ -1,5 +1,5 @@
 import { similarWord } from '@dwcp/base'
-import type { FlagsOfNode, FleetFlags } from '@dwcp/core'
+import type { FlagsOfNode, FleetFlags } from '@dwcp/core/internal'
 import type { Command } from '../../command.js'
 import { answerWith, isUnknownOperation } from '../../connection/call.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../../connection/node-flags.js'
@@ -78,7 +78,7 @@ function parsePair(text: string): readonly [string, boolean | number] {
 }
 
 async function changesOf(pairs: readonly (readonly [string, unknown])[]): Promise<object> {
-  const names = Object.keys((await import('@dwcp/core')).FLAG_DEFAULTS)
+  const names = Object.keys((await import('@dwcp/core/internal')).FLAG_DEFAULTS)
   const nameOf = (given: string): string => {
     const name = names.find((one) => one.toLowerCase() === given.toLowerCase())
     const like = names.find((one) => one.toLowerCase().includes(given.toLowerCase())) ?? similarWord(given, names)

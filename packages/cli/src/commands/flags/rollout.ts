@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
-import type { Rollout } from '@dwcp/control'
+import type { Rollout } from '@dwcp/control/internal'
 import { answerWith, type ControlCaller, isUnknownOperation } from '../../connection/call.js'
 import { cliError, usageError } from '../../errors.js'
 import { listenForInterruption } from '../../terminal/interruption.js'

@@ -1,4 +1,4 @@
-import type { CopiesReport, CopyStatus } from '@dwcp/core'
+import type { CopiesReport, CopyStatus } from '@dwcp/core/internal'
 import type { Command } from '../../command.js'
 import { answerWith, hasFields } from '../../connection/call.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../../connection/node-flags.js'

@@ -1,6 +1,6 @@
 import { type ControlArguments, disposable } from '@dwcp/base'
-import type { Problem } from '@dwcp/core'
 import type { GroupStatus } from '@dwcp/core/consensus'
+import type { Problem } from '@dwcp/core/internal'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../../command.js'
 import { answerWith, type CallOptions, type ControlCaller } from '../../connection/call.js'

@@ -126,7 +126,7 @@ async function replace(
   await withGroup(flags, (question) => question('group.bury', { node: old, ...forced }))
   output.line(`${old} is buried`)
   if (authority !== undefined) {
-    await (await import('@dwcp/core')).revokeMember(authority, old)
+    await (await import('@dwcp/core/security')).revokeMember(authority, old)
     output.line(`the key of ${old} is revoked`)
   } else if (identity !== undefined)
     output.line(
@@ -174,7 +174,7 @@ function changeOf(
 }
 
 async function authorityIn(directory: string | undefined): Promise<string | undefined> {
-  return directory !== undefined && (await import('@dwcp/core')).hasAuthority(directory) ? directory : undefined
+  return directory !== undefined && (await import('@dwcp/core/security')).hasAuthority(directory) ? directory : undefined
 }
 
 const surveyOf = async (question: Question, op: string, args: object): Promise<Survey> =>

@@ -1,4 +1,4 @@
-import type { Health } from '@dwcp/core'
+import type { Health } from '@dwcp/core/internal'
 import { answerWith, printWarning } from '../../connection/call.js'
 import type { ReachedNode } from '../../connection/state-directory.js'
 

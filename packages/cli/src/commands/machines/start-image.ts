@@ -28,7 +28,7 @@ export async function startImage(
 
 /** Sends a node what it lacks of an image. @returns the digest by which a start names it */
 export async function uploadImage(caller: ControlCaller, image: WorkloadImage, isDisk = false): Promise<string> {
-  const machines = await import('@dwcp/core/machines')
+  const machines = await import('@dwcp/core/internal/machines')
   const tell = uploadNotices()
   const call = async (args: Record<string, unknown>): Promise<unknown> => {
     const answer = answerWith<{ receivedBytes: number }>(await caller.call('image.upload', args), 'receivedBytes')
@@ -91,7 +91,7 @@ export function addKernelCommand(program: Command): void {
 
 /** Builds the kernel if this host lacks it, and says so, since that takes a while. */
 export async function prepareKernel(): Promise<string> {
-  const { buildKernel, findKernel } = await import('@dwcp/core/machines')
+  const { buildKernel, findKernel } = await import('@dwcp/core/internal/machines')
   const { debianPackage, isGiven, isPresent } = findKernel()
   if (!isPresent && !isGiven && existsSync('/usr/bin/apt-get')) printNotice(`building the kernel for images once, from ${debianPackage}`)
   return buildKernel()

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
-import type { LibvirtProgress, LibvirtReport, LibvirtSockets } from '@dwcp/core/machines'
+import type { LibvirtProgress, LibvirtReport, LibvirtSockets } from '@dwcp/core/internal/machines'
 import { isDwcpError } from '@dwcp/interface'
 import { answerWith, hasFields } from '../../connection/call.js'
 import { findOnlyNode } from '../../connection/running-node.js'

@@ -7,7 +7,7 @@ import {
   replayOptimum,
   type Unschedulable,
   type UtilisationPolicy,
-} from '@dwcp/core/placement'
+} from '@dwcp/core/internal/placement'
 import { usageError } from '../../errors.js'
 import { readTableText } from '../../files/text-files.js'
 import { quantile } from '../../quantile.js'

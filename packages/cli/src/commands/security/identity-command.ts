@@ -54,7 +54,7 @@ export function addIdentityCommand(program: Command): void {
 }
 
 async function show(flags: IdentityFlag, { output }: Command): Promise<void> {
-  const { hasAuthority, hasIdentity, openIdentity } = await import('@dwcp/core')
+  const { hasAuthority, hasIdentity, openIdentity } = await import('@dwcp/core/security')
   const directory = identityDirectory(flags)
   if (!hasIdentity(directory)) {
     output.tell(`no identity in ${directory}: "dwcp identity request" makes one`, { directory })
@@ -80,7 +80,7 @@ async function show(flags: IdentityFlag, { output }: Command): Promise<void> {
 
 async function request(flags: RequestFlags, { output }: Command): Promise<void> {
   const { nodeId, token, output: path } = flags
-  const { discardIdentity, hasIdentity, openIdentity } = await import('@dwcp/core')
+  const { discardIdentity, hasIdentity, openIdentity } = await import('@dwcp/core/security')
   const joinToken = await readToken(token)
   const directory = identityDirectory(flags)
   const isNew = !hasIdentity(directory)
@@ -105,7 +105,7 @@ async function renew(address: string, flags: IdentityFlag & PostQuantumFlag, { o
 
 async function install(source: string, flags: Pick<RequestFlags, 'token' | 'identity'>, { output }: Command): Promise<void> {
   const { token } = flags
-  const { installBundle } = await import('@dwcp/core')
+  const { installBundle } = await import('@dwcp/core/security')
   if (source === '-' && token === '-') throw usageError('<bundle> and --token cannot both be read from standard input')
   const text = await readText(source, '<bundle>')
   const joinToken = await readToken(token)

@@ -90,7 +90,7 @@ async function init(
   { output }: Command,
 ): Promise<void> {
   const { cluster, group, nodeId } = flags
-  const { foundCluster, openIdentity } = await import('@dwcp/core')
+  const { foundCluster, openIdentity } = await import('@dwcp/core/security')
   const directory = identityDirectory(flags)
   const { notAfterMs } = await foundCluster(directory, { cluster, ...withoutUndefined({ nodeId, group }) })
   using identity = await openIdentity(directory)
@@ -104,7 +104,7 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string; readonly 
   // Sending requests is all that a client does, so its token would be of no use without that role.
   const isForClient = role.length === 0 && nodeId === undefined && domain === undefined && group !== true
   const roles = isForClient ? ['request'] : role
-  const { hasAuthority, openTrustStore } = await import('@dwcp/core')
+  const { hasAuthority, openTrustStore } = await import('@dwcp/core/security')
   const directory = identityDirectory(flags)
   using trust = await openTrustStore(directory)
   if (!hasAuthority(directory))
@@ -145,7 +145,7 @@ async function joinByToken(
 
 async function add(source: string, flags: RightsFlags & { readonly output?: string }, { output }: Command): Promise<void> {
   const { role, domain, lifetime: lifetimeMs, output: path } = flags
-  const { acceptAuthority, enroll, isSharedAuthority, isStatement, openTrustStore } = await import('@dwcp/core')
+  const { acceptAuthority, enroll, isSharedAuthority, isStatement, openTrustStore } = await import('@dwcp/core/internal/security')
   const directory = identityDirectory(flags)
   const text = await readText(source, '<file>')
   if (isSharedAuthority(text)) {
@@ -172,7 +172,7 @@ async function add(source: string, flags: RightsFlags & { readonly output?: stri
 }
 
 async function list(flags: IdentityFlag, { output }: Command): Promise<void> {
-  const { openTrustStore } = await import('@dwcp/core')
+  const { openTrustStore } = await import('@dwcp/core/security')
   using trust = await openTrustStore(identityDirectory(flags))
   const known = trust.list()
   output.record({ cluster: trust.cluster, ...known })
@@ -202,7 +202,7 @@ async function list(flags: IdentityFlag, { output }: Command): Promise<void> {
 }
 
 async function revoke(who: string, flags: IdentityFlag, { output }: Command): Promise<void> {
-  const { revokeMember } = await import('@dwcp/core')
+  const { revokeMember } = await import('@dwcp/core/security')
   const directory = identityDirectory(flags)
   const statements = await revokeMember(directory, who)
   const limit =
@@ -212,7 +212,7 @@ async function revoke(who: string, flags: IdentityFlag, { output }: Command): Pr
 }
 
 async function rotate(flags: IdentityFlag, { output }: Command): Promise<void> {
-  const { rotateAuthority } = await import('@dwcp/core')
+  const { rotateAuthority } = await import('@dwcp/core/security')
   const statements = await rotateAuthority(identityDirectory(flags))
   output.tell(statements, { statements })
 }
@@ -238,7 +238,7 @@ async function requireWritable(path: string): Promise<void> {
 }
 
 async function exportStatements(flags: IdentityFlag, { output }: Command): Promise<void> {
-  const { openTrustStore } = await import('@dwcp/core')
+  const { openTrustStore } = await import('@dwcp/core/security')
   using trust = await openTrustStore(identityDirectory(flags))
   const statements = trust.statements()
   output.tell(statements, { statements })

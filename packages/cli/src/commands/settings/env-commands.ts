@@ -130,7 +130,7 @@ async function list(workload: string, flags: Flags, isWanted: (entry: EnvEntry) 
 
 /** One line break at the end is no part of the value, since `echo` and editors add it. */
 async function readSecret(name: string, file: string | undefined): Promise<string> {
-  const [{ readText }, { whyNoEnvName }] = await Promise.all([import('./env-file.js'), import('@dwcp/program/wire')])
+  const [{ readText }, { whyNoEnvName }] = await Promise.all([import('./env-file.js'), import('@dwcp/program/internal/wire')])
   const why = whyNoEnvName(name)
   if (why !== undefined) throw usageError(`that is no name of a secret: ${why}`)
   const refuse = (message: string): Error => usageError(`${message}. If the value of ${name} is no text, encode it with base64 first`)

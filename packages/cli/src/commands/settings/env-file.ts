@@ -1,6 +1,6 @@
 import { readFileLimited, readStreamLimited } from '@dwcp/base'
 import { decodeFile } from '@dwcp/base/text'
-import { whyNoEnvName } from '@dwcp/program/wire'
+import { whyNoEnvName } from '@dwcp/program/internal/wire'
 import { usageError } from '../../errors.js'
 
 const LIMIT = { maxBytes: 1 << 20, refuse: usageError }

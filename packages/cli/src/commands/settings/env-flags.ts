@@ -27,7 +27,7 @@ export function addEnvFileFlag(command: Command): Command {
  */
 export async function readEnv({ env = [], envFile = [], envFrom = [] }: EnvFlags): Promise<Record<string, string> | undefined> {
   if (env.length + envFile.length + envFrom.length === 0) return undefined
-  const [{ parseEnvFile, readText }, wire] = await Promise.all([import('./env-file.js'), import('@dwcp/program/wire')])
+  const [{ parseEnvFile, readText }, wire] = await Promise.all([import('./env-file.js'), import('@dwcp/program/internal/wire')])
   const values = new Map<string, string>()
   for (const file of [...envFile, ...envFrom]) {
     const text = await readText(file)

@@ -1,5 +1,5 @@
 import type { LogLine } from '@dwcp/core'
-import { readDuration } from '@dwcp/interface'
+import { readDuration } from '@dwcp/interface/internal'
 import type { Command } from '../../command.js'
 import { answerWith, hasFields, printWarning } from '../../connection/call.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../../connection/node-flags.js'

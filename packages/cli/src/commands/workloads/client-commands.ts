@@ -53,7 +53,7 @@ export function addClientCommands(program: Command): void {
       if (follow && words.length > 0) throw usageError(`a feed takes no arguments: leave out ${words.join(' ')}, or --follow`)
       const args = words.map(parseArgument)
       using signal = listenForInterruption({ isWatching: follow === true })
-      const { toJson } = await import('@dwcp/program/wire')
+      const { toJson } = await import('@dwcp/program/internal/wire')
       const print = (value: unknown, name: string, more: object): void => {
         const text = toJson(value)
         output.value(text)

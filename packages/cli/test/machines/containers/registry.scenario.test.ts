@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DwcpNode, startNode } from '@dwcp/core'
-import { findKernel } from '@dwcp/core/machines'
+import { findKernel } from '@dwcp/core/internal/machines'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openHome, startIn } from '../../durable-nodes.ts'

@@ -1,5 +1,5 @@
 // A machine that has shut down with its host starts again with it. While that host is down, only the group can take a stop for it.
-import { decodeEnding, encodeEnding, type WorkloadId } from '@dwcp/interface'
+import { decodeEnding, encodeEnding, type WorkloadId } from '@dwcp/interface/internal'
 import { giveUpState } from '../../durable/give-up-state.js'
 import type { OperationContext } from '../../operations/entry/operation.js'
 

@@ -1,5 +1,5 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { isRevoked } from '../../certificates/revoked.js'
 import type { CopyFinding } from '../../durable/copy-types.js'

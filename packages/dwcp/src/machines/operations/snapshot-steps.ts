@@ -11,7 +11,7 @@ import {
   type StoredBytes,
   uidOfDisks,
   type WorkloadId,
-} from '@dwcp/interface'
+} from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { giveUpState } from '../../durable/give-up-state.js'
 import type { ArchiveRequest } from '../../fleet/fleet-messages.js'

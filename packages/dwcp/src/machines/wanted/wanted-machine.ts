@@ -1,5 +1,13 @@
 import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { DwcpError, decodeEnding, encodeEnding, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import {
+  DwcpError,
+  decodeEnding,
+  encodeEnding,
+  type HostedWorkload,
+  isDwcpError,
+  type NodeId,
+  type WorkloadId,
+} from '@dwcp/interface/internal'
 import { asAsked } from '../../fleet/room.js'
 import type { ShownState, StoredMachine } from '../local-disks.js'
 import { type Order, orderIn } from '../wanted-note.js'

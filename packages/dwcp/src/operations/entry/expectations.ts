@@ -1,6 +1,6 @@
 // An order may say which workload it means, and on which node. Its name alone may have passed to another workload since.
 import { isRecord, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import type { FleetParts } from '../../node/node-fleet.js'
 import type { Runtime } from '../../node/runtime.js'

@@ -1,5 +1,5 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface/internal'
 import * as v from 'valibot'
 import { Epoch, type Origin } from '../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../limits.js'

@@ -1,7 +1,7 @@
 // What `migrate` and `fleet-migrate` do on the node that has the workload, and how the end of a move is found if that node dies.
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import { checkMigrateOptions } from '@dwcp/migration/host'
+import { checkMigrateOptions } from '@dwcp/migration/internal/host'
 import type { FleetMigrationReport } from '../../fleet/fleet-types.js'
 import { incidentId, type JobOutcome, type JobRecord } from '../../jobs/job-types.js'
 import { parseAddress } from '../../links/peer-directory.js'

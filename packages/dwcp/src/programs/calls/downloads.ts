@@ -10,8 +10,8 @@ import {
   MAX_PIECE_BYTES,
   MAX_STREAM_BYTES,
   STREAM_TIMEOUT_MS,
-} from '@dwcp/interface'
-import { type Effect, encodeHttpResponse, encodePiece, encodeResult, type HttpResponse } from '@dwcp/program/wire'
+} from '@dwcp/interface/internal'
+import { type Effect, encodeHttpResponse, encodePiece, encodeResult, type HttpResponse } from '@dwcp/program/internal/wire'
 import type { EffectContext, EffectOptions } from './program-types.js'
 
 // It is taken now, since a user's test may mock the module's timers later.

@@ -10,7 +10,7 @@ import {
   encodeError,
   encodeResult,
   MAX_MESSAGE_BYTES,
-} from '@dwcp/program/wire'
+} from '@dwcp/program/internal/wire'
 import { RETRY_MS } from '../../limits.js'
 import type { EffectUse, OwnedProgram } from '../../workloads/owned-programs.js'
 import { allowedHosts } from './allowed-hosts.js'

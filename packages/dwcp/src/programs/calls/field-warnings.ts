@@ -1,5 +1,5 @@
 import type { WorkloadId } from '@dwcp/interface'
-import { decodeFieldWarning, type LoggedLine } from '@dwcp/program/wire'
+import { decodeFieldWarning, type LoggedLine } from '@dwcp/program/internal/wire'
 
 /** A class could forge such lines, so their number and their length are bounded here too. */
 const MAX_FIELDS = 16

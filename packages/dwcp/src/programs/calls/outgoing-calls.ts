@@ -1,6 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
-import type { Effect } from '@dwcp/program/wire'
+import type { Effect } from '@dwcp/program/internal/wire'
 import { isUnavailable } from '../../client/refusals.js'
 import type { WorkloadRequestOptions } from '../../client/requester.js'
 import { callAsTenant, type Rulebook } from '../../rulebook.js'

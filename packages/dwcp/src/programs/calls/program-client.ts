@@ -9,7 +9,7 @@ import {
   sleep,
   withoutUndefined,
 } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, MAX_MESSAGE_BYTES, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, isDwcpError, MAX_MESSAGE_BYTES, type WorkloadId } from '@dwcp/interface/internal'
 import {
   decodeFeedEvents,
   decodeResult,
@@ -18,7 +18,7 @@ import {
   encodeHttpRequest,
   type FeedEvents,
   standInOf,
-} from '@dwcp/program/wire'
+} from '@dwcp/program/internal/wire'
 import { isUnavailable } from '../../client/refusals.js'
 import { checkName } from '../../client/requester.js'
 import { RETRY_MS } from '../../limits.js'

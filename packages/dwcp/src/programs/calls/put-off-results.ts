@@ -1,5 +1,5 @@
 import { isDwcpError } from '@dwcp/interface'
-import { decodeResult } from '@dwcp/program/wire'
+import { decodeResult } from '@dwcp/program/internal/wire'
 
 /** How long a result waits before it is given again. Each attempt goes into the workload's log. */
 export const PUT_OFF_MS = 2000

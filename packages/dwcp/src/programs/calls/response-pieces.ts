@@ -1,7 +1,7 @@
 // Reads the response of a class in pieces. docs/wire/streams.md has the messages.
 import { LinkedAbort, onAbort, sleep } from '@dwcp/base'
-import { BODY_POLL_MS, type Clock, isDwcpError } from '@dwcp/interface'
-import { decodeHttpResponse, decodePiece, encodeBodyRead, streamLengthOf, streamOf } from '@dwcp/program/wire'
+import { BODY_POLL_MS, type Clock, isDwcpError } from '@dwcp/interface/internal'
+import { decodeHttpResponse, decodePiece, encodeBodyRead, streamLengthOf, streamOf } from '@dwcp/program/internal/wire'
 import { RETRY_MS } from '../../limits.js'
 import type { ProgramResponse, ProgramTarget } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { setImmediate } from 'node:timers'
 import { unlessAborted } from '@dwcp/base'
 import { type FeedWait, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { decodeFeedWaits, encodeFeedWaits } from '@dwcp/program/wire'
+import { decodeFeedWaits, encodeFeedWaits } from '@dwcp/program/internal/wire'
 import type { ProgramTarget } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'
 

@@ -17,8 +17,14 @@ import {
   type WorkloadSpec,
 } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/wasm'
-import { type CheckpointSummary, type DurableStore, type DurableWorkload, openDurableStore, programDigest } from '@dwcp/wasm/durable'
-import { moduleTraits } from '@dwcp/wasm/host'
+import {
+  type CheckpointSummary,
+  type DurableStore,
+  type DurableWorkload,
+  openDurableStore,
+  programDigest,
+} from '@dwcp/wasm/internal/durable'
+import { moduleTraits } from '@dwcp/wasm/internal/host'
 import type { DurableParts, LifeCycleHooks } from '../../durable/durable-parts.js'
 import type { DurableWorkloads } from '../../durable/durable-workloads.js'
 import { kindInWords, PROGRAM_KIND } from '../../kinds/kind-names.js'

@@ -1,4 +1,4 @@
-import { DwcpError, encodeEnding, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type OwnershipLedger, type WorkloadId } from '@dwcp/interface/internal'
 import type { LogShipping } from '@dwcp/wasm/durable'
 import * as v from 'valibot'
 import type { ArrivalOptions, Departure, HandOverAccess } from '../../extensions/hand-over-types.js'

@@ -1,6 +1,6 @@
 // `upgraded` runs at each upgrade, and the state does not say whether it has run. So the owner compares the programs.
-import { type DurableWorkload, hasUpgradedMethod } from '@dwcp/wasm/durable'
-import { moduleTraits } from '@dwcp/wasm/host'
+import { type DurableWorkload, hasUpgradedMethod } from '@dwcp/wasm/internal/durable'
+import { moduleTraits } from '@dwcp/wasm/internal/host'
 import { withoutSettings } from '../settings/module-settings.js'
 
 /** Whether an upgrade would give a class the build that it runs, and so let its `upgraded` convert the state a second time. */

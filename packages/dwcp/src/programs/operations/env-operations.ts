@@ -1,6 +1,6 @@
 import { LinkedAbort, messageOf, settleEach, sleep, valuesOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import type { EnvChange } from '@dwcp/program/wire'
+import type { EnvChange } from '@dwcp/program/internal/wire'
 import * as v from 'valibot'
 import { RETRY_MS } from '../../limits.js'
 import { Name } from '../../links/message-parser.js'

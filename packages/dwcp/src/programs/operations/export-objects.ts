@@ -1,6 +1,6 @@
 import { codeOf, LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import type { LoadedObjects } from '@dwcp/wasm/durable'
+import type { LoadedObjects } from '@dwcp/wasm/internal/durable'
 import { PROGRAM_KIND } from '../../kinds/kind-names.js'
 import { RETRY_MS } from '../../limits.js'
 import { requireCopyHere, takeExportSlot } from '../../operations/entry/exports.js'
@@ -46,7 +46,7 @@ async function loadSettled(
   call: OperationContext,
 ): Promise<LoadedObjects> {
   const { context, fleet, signal } = call
-  const { loadObjects } = await import('@dwcp/wasm/durable')
+  const { loadObjects } = await import('@dwcp/wasm/internal/durable')
   const { dataDirectory: directory, wasm } = context.options
   const options = { id: shard, directory, signal, ...(wasm?.workerFile && { workerFile: wasm.workerFile }), ...choice }
   const untilMs = context.clock.monotonicMs() + SETTLE_MS

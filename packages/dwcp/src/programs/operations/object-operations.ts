@@ -1,6 +1,6 @@
 import { withoutUndefined } from '@dwcp/base'
-import { isDwcpError, MAX_OBJECT_NAME_LENGTH, type WorkloadId } from '@dwcp/interface'
-import { decodeResult, encodeNamesRead, type NamesRead } from '@dwcp/program/wire'
+import { isDwcpError, MAX_OBJECT_NAME_LENGTH, type WorkloadId } from '@dwcp/interface/internal'
+import { decodeResult, encodeNamesRead, type NamesRead } from '@dwcp/program/internal/wire'
 import * as v from 'valibot'
 import { ADMINISTER, type OperationContext, type Operations, operation } from '../../operations/entry/operation.js'
 import { Count, Text } from '../../operations/entry/schemas.js'

@@ -1,6 +1,6 @@
 import { messageOf, settleEach, valuesOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
-import { moduleTraits } from '@dwcp/wasm/host'
+import { moduleTraits } from '@dwcp/wasm/internal/host'
 import * as v from 'valibot'
 import { DryRunSchema } from '../../operations/entry/dry-run.js'
 import type { OperationContext } from '../../operations/entry/operation.js'

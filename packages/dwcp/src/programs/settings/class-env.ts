@@ -12,7 +12,7 @@ import {
   withoutUndefined,
 } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { decodeResult, type EnvChange, type EnvSecret, type EnvState, encodeEnv } from '@dwcp/program/wire'
+import { decodeResult, type EnvChange, type EnvSecret, type EnvState, encodeEnv } from '@dwcp/program/internal/wire'
 import * as v from 'valibot'
 import { Broadcast } from '../../broadcast.js'
 import { asAdministrator } from '../../certificates/group-members.js'

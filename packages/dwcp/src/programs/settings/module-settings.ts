@@ -1,8 +1,8 @@
 // What a module says about `env`. The first settings are a section of it, so that they arrive together with the program on any node.
 import { checkObject, isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
-import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
-import { customSection } from '@dwcp/wasm/host'
+import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/internal/wire'
+import { customSection } from '@dwcp/wasm/internal/host'
 import { encodeCustomSection } from '../../workloads/custom-section.js'
 import { traitsOf } from '../../workloads/owned-programs.js'
 

@@ -1,6 +1,6 @@
 // What happens to hosts, and the tasks that take several commands. Each returns what may come of it.
 import { dirname } from 'node:path'
-import { machineDirectory } from '@dwcp/machines'
+import { machineDirectory } from '@dwcp/machines/internal'
 import { expect } from 'vitest'
 import type { DrainOptions, DrainReport } from '../../../src/index.ts'
 import { whole } from '../kept-sites.ts'

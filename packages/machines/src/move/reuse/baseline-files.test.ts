@@ -1,7 +1,7 @@
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileSource, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { fileSource, pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { expect, onTestFinished, test } from 'vitest'
 import { BaselineFiles } from './baseline-files.ts'
 

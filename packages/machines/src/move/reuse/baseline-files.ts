@@ -4,7 +4,7 @@ import { type FileHandle, mkdir, open, readdir, rm, stat, statfs } from 'node:fs
 import { basename, join } from 'node:path'
 import { SerialQueue } from '@dwcp/base'
 import type { LeftMemory, WorkloadId } from '@dwcp/interface'
-import { copyRuns, fileSink } from '@dwcp/native-rdma/pipe'
+import { copyRuns, fileSink } from '@dwcp/native-rdma/internal/pipe'
 import { machineDirectory } from '../../qemu/machine-files.js'
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'
 import { cacheOf, Hints, sweepHints, writeHints } from './hints.js'

@@ -1,6 +1,6 @@
 // A reference names a place: a page in a list of rows. A row is the part of a disk that one table of its qcow2 file describes.
 import { type FileHandle, open } from 'node:fs/promises'
-import type { ReferredPages } from '@dwcp/native-rdma/pipe'
+import type { ReferredPages } from '@dwcp/native-rdma/internal/pipe'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import { HINT_BYTES, type Hints, writeHints } from './hints.js'
 import { type DiskRow, MAX_ROWS } from './messages.js'

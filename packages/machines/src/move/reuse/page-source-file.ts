@@ -2,7 +2,7 @@
 // since the source compares each page that is taken from them.
 import { type FileHandle, open } from 'node:fs/promises'
 import { pageRange } from '@dwcp/base/moves'
-import { copyRuns, fileSource } from '@dwcp/native-rdma/pipe'
+import { copyRuns, fileSource } from '@dwcp/native-rdma/internal/pipe'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import { HINT_BYTES, type Hints, hintsOf } from './hints.js'
 

@@ -3,7 +3,7 @@
 
 import { type FileHandle, open } from 'node:fs/promises'
 import type { PageSink } from '@dwcp/interface'
-import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
+import { copyRuns, namingSource } from '@dwcp/native-rdma/internal/pipe'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import { HINT_BYTES } from './hints.js'
 import { type PageSourceFile, rowsOf } from './page-source-file.js'

@@ -2,7 +2,7 @@
 
 import { REPLICA_EXTENSION } from '@dwcp/base/moves'
 import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes } from '@dwcp/interface'
-import { releaseBody } from '@dwcp/native-rdma/memory'
+import { releaseBody } from '@dwcp/native-rdma/internal/memory'
 import type { DiskRange } from '../../qemu/stream/nbd-client.js'
 
 /** The extensions that a target can announce, with their words on the wire. */

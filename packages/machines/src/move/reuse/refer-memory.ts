@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto'
 import { protocolError } from '@dwcp/base/moves'
 import type { ExportTarget, PagePipe, PageSource, StateChunk } from '@dwcp/interface'
-import { copyRuns, type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from '@dwcp/native-rdma/pipe'
+import { copyRuns, type DiskIndex, openDiskIndex, openReferredPages, type ReferredPages } from '@dwcp/native-rdma/internal/pipe'
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'
 import { addRows, type DiskPlaces } from './disk-places.js'
 import { encodeMessage, type MessageOf, REFER_KEY_BYTES } from './messages.js'

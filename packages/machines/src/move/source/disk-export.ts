@@ -1,6 +1,6 @@
 import { pipeAll } from '@dwcp/base/moves'
 import type { Digest, ExportControl, ExportTarget, PagePipe, StateChunk } from '@dwcp/interface'
-import { nbdSource } from '@dwcp/native-rdma/pipe'
+import { nbdSource } from '@dwcp/native-rdma/internal/pipe'
 import { type ChangedDisk, openChangedDisks } from '../../disks/changed-ranges.js'
 import { addBitmap, BITMAP, readDisks } from '../../disks/disk-bitmaps.js'
 import type { MachineDefinition } from '../../qemu/definition.js'

@@ -1,6 +1,6 @@
 import type { ExportControl, LeftMemory, PageSource, StateChunk } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { pipeBackend, processSource } from '@dwcp/native-rdma/pipe'
+import { pipeBackend, processSource } from '@dwcp/native-rdma/internal/pipe'
 import type { MachineFiles, MachineRecord } from '../../qemu/machine-files.js'
 import type { QemuProcess } from '../../qemu/qemu-process.js'
 import { PAGE_BYTES, type PagesChunk } from '../../qemu/stream/stream-format.js'

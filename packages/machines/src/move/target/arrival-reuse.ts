@@ -1,7 +1,7 @@
 import { AsyncQueue } from '@dwcp/base'
 import type { PageSink } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import type { ReferredPages } from '@dwcp/native-rdma/pipe'
+import type { ReferredPages } from '@dwcp/native-rdma/internal/pipe'
 import { PAGE_BYTES } from '../../qemu/stream/stream-format.js'
 import type { StreamWriter } from '../../qemu/stream/stream-writer.js'
 import { writeHints } from '../reuse/hints.js'

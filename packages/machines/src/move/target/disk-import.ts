@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { DwcpError, type PageSink } from '@dwcp/interface'
-import { nbdSink } from '@dwcp/native-rdma/pipe'
+import { nbdSink } from '@dwcp/native-rdma/internal/pipe'
 import type { MachineFiles } from '../../qemu/machine-files.js'
 import { DISK_SOCKET, startServer } from '../../qemu/own-server.js'
 import { diskNode, type QemuProcess } from '../../qemu/qemu-process.js'

@@ -12,7 +12,7 @@ import {
   type WorkloadManifest,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { addBitmap, readDisks, requireDefinedDisks } from '../../disks/disk-bitmaps.js'
 import { filesOfBase } from '../../disks/disk-images.js'
 import { DiskRoom } from '../../disks/disk-room.js'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { unlessAborted } from '@dwcp/base'
-import { holdThreads } from '@dwcp/native-rdma/pipe'
+import { holdThreads } from '@dwcp/native-rdma/internal/pipe'
 import * as v from 'valibot'
 import type { QemuProcess } from '../qemu-process.js'
 

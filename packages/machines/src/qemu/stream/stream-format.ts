@@ -1,6 +1,6 @@
 // QEMU's migration stream with one channel, as docs/wire/machines.md describes it. All numbers are big-endian.
 import { DwcpError, type Region, type StateChunk } from '@dwcp/interface'
-import type { QemuLayout } from '@dwcp/native-rdma/pipe'
+import type { QemuLayout } from '@dwcp/native-rdma/internal/pipe'
 
 export type PagesChunk = Extract<StateChunk, { kind: 'pages' }>
 

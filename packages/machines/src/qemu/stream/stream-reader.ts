@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { PagePipe, PageSource, Region } from '@dwcp/interface'
-import { gatherPages, type PlacedPages, type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
+import { gatherPages, type PlacedPages, type QemuSource, qemuSource } from '@dwcp/native-rdma/internal/pipe'
 import { PageBatch } from './page-batch.js'
 import { SocketReader } from './socket-reader.js'
 import {

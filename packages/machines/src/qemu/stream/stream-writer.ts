@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { DwcpError, type PageSink, type Region } from '@dwcp/interface'
-import { type MappedBlock, pipeBackend, qemuSink, scatterPages, whenAllowed } from '@dwcp/native-rdma/pipe'
+import { type MappedBlock, pipeBackend, qemuSink, scatterPages, whenAllowed } from '@dwcp/native-rdma/internal/pipe'
 import {
   layoutOf,
   MAIN_BLOCK,

@@ -1,5 +1,5 @@
 import type { LentMemory, LogPosition, LogRecord } from '@dwcp/interface'
-import { memorySource } from '@dwcp/native-rdma/pipe'
+import { memorySource } from '@dwcp/native-rdma/internal/pipe'
 import { invalidState } from '../../errors.js'
 import { WASM_PAGE_BYTES } from '../../module/module-check.js'
 import { decodeHostState } from '../../worker/host-state.js'

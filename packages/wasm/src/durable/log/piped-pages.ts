@@ -2,7 +2,7 @@
 
 import { fileRefusal, PAGE_BYTES, PIPED_PAGES } from '@dwcp/base/moves'
 import type { CarriedRun, PageSink, PageSource, ReceiveRun } from '@dwcp/interface'
-import { copyRuns, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { copyRuns, pipeBackend } from '@dwcp/native-rdma/internal/pipe'
 import { invalidState } from '../../errors.js'
 
 /** Stands for `pages` parts. It is valid until the next part is asked for. */

@@ -1,7 +1,7 @@
 import { codeOf, messageOf } from '@dwcp/base'
 import { PAGE_BYTES } from '@dwcp/base/moves'
 import type { LogRecord } from '@dwcp/interface'
-import { memorySink } from '@dwcp/native-rdma/pipe'
+import { memorySink } from '@dwcp/native-rdma/internal/pipe'
 import { STACK_MB, WorkerThread } from '../../driver/worker-thread.js'
 import { invalidState } from '../../errors.js'
 import { batchBuffers } from '../../module/buffers.js'

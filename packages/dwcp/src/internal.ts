@@ -1,0 +1,17 @@
+// The entry `@dwcp/core/internal` adds what only the repository uses. It promises nothing.
+
+export { createPrecopyPolicy } from '@dwcp/migration/internal/host'
+export { moduleTraits, planMigrations } from '@dwcp/wasm/internal/host'
+export type { CopiesReport, CopyStatus } from './durable/copy-types.js'
+export { FLAG_DEFAULTS, type FlaggedComponent, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
+export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'
+export * from './index.js'
+export { ROLES } from './node/operation-types.js'
+export { allowedHosts } from './programs/calls/allowed-hosts.js'
+export { SECRETS_PREFIX } from './programs/settings/secret-shelf.js'
+export { hasUpgradedMethod } from './programs/upgraded-method.js'
+export { backupInWords } from './rulebook.js'
+export type { GroupHealth, Health, Problem } from './workloads/health-types.js'
+export type { NodeCounts } from './workloads/node-counts.js'
+export { programOfShard, shardedModule, unshardedModule } from './workloads/shard-count.js'
+export { statusInWords, WORKLOAD_STATUSES } from './workloads/workload-status.js'

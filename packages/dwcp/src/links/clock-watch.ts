@@ -84,7 +84,10 @@ export function watchClocks({ transport, greetings, clock, logger }: ClockWatchP
     problem() {
       const [first, ...others] = [...leads].toSorted(([one], [other]) => (one < other ? -1 : 1))
       if (first === undefined || 2 * leads.size <= [...greetings.fleets.keys()].filter(isLinked).length) return undefined
-      const more = others.length === 0 ? '' : `, and differs from ${others.length} more`
+      const more =
+        others.length === 0
+          ? ''
+          : `, and also differs from the ${others.length === 1 ? 'clock of one other node' : `clocks of ${others.length} other nodes`}`
       return `its clock is ${leadInWords(-first[1].ms)} that of ${first[0]}${more}: correct the wrong one`
     },
     [Symbol.dispose]: () => [receiver, timer].forEach((each) => each[Symbol.dispose]()),

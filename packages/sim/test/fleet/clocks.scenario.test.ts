@@ -90,7 +90,9 @@ inGroup('only the node whose clock differs is a problem, and its class has the t
   await wrongFor(fleet, a, DAY_MS, async () => {
     await soon(fleet, async () => {
       const problems = (await b.survey())?.problems.map(({ kind, message }) => `${kind}: ${message}`)
-      expect(problems).toEqual(['clock: n0: its clock is 24 hours ahead of that of n1, and differs from 1 more: correct the wrong one'])
+      expect(problems).toEqual([
+        'clock: n0: its clock is 24 hours ahead of that of n1, and also differs from the clock of one other node: correct the wrong one',
+      ])
     })
     await says(b, 'fleet --check', 1, /n0: its clock is 24 hours ahead/)
     await says(a, 'token create --role viewer --name ci --ttl 1h', 1, /its clock is 24 hours ahead/)

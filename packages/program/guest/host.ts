@@ -45,6 +45,8 @@ export interface Shared {
     readonly imports: readonly unknown[]
     readonly variables: readonly (readonly [value: unknown, name: string, line: number])[]
     readonly own: readonly ModuleVariable[]
+    /** The words of the user's code with spaces between them, if that has `startsOver`. */
+    readonly words: string
     readonly privateLines: readonly (readonly [first: number, last: number])[]
     /** The lines of classes, inner ones first, with the names of their `private` and `protected` members. */
     readonly hidden: readonly (readonly [first: number, last: number, names: readonly unknown[]])[]

@@ -25,6 +25,8 @@ import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
 import { meet, meetRuntime, noteTried, tryClasses } from './upgrade/origins.js'
 import { split } from './upgrade/split.js'
+import { watchVariables } from './upgrade/variable-watch.js'
+import { checkStartsOver } from './upgrade/variables-in.js'
 import { meetVariables } from './upgrade/variables-out.js'
 import { staticList } from './upgrade/work.js'
 
@@ -128,9 +130,11 @@ Object.assign(shared, {
   meetRuntime: (): void => meetRuntime(found.splice(0)),
   meet(): string {
     try {
-      const own = shared.declared?.own ?? []
+      const { own = [], words = '' } = shared.declared ?? {}
       meet(found.splice(0))
       meetVariables(own)
+      watchVariables(own, classes.get('default'))
+      checkStartsOver(words)
       return ''
     } catch (error) {
       return errorText(error)

@@ -3,6 +3,7 @@
 import { turn, waiting } from './calls.js'
 import { areAlike, contentsOf } from './contents.js'
 import { host, IS_ENTERING, PRIVATE_KEYS, RUN_JOBS } from './host.js'
+import { afterConstructor, beforeConstructor } from './upgrade/variable-watch.js'
 
 /** One wait of a constructor, or of the code that follows from it. */
 export interface Step {
@@ -36,14 +37,14 @@ export function construct<Made extends object>(make: () => Made): Made {
   const made: Step['made'] = {}
   turn.call = undefined
   present = { made, before: undefined, site: '', afterMs: 0, isWork: false }
-  constructing.depth++
+  if (constructing.depth++ === 0) beforeConstructor()
   try {
     const object = make()
     made.object = object
     host(RUN_JOBS)
     return object
   } finally {
-    constructing.depth--
+    if (--constructing.depth === 0) afterConstructor()
     turn.call = call
     present = outer
   }

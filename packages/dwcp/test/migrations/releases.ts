@@ -115,7 +115,7 @@ export function sourceOf({ answer, begins, hasUpgraded, initial, list, setsUp, s
   const stash = (() => { const stashed = {}; return (name, value) => (value === undefined ? stashed[name] : (stashed[name] = value)) })()
   export default class Cart {
     static #visits = {}
-    static startsOver = ${JSON.stringify(startsOver)}
+    static startsOver = ${JSON.stringify([...startsOver, 'globalThis.open'])}
     static sleeps = ${sleeps}
     static transient = ${JSON.stringify(transient)}
     ${listed ? `static migrations = { ${listed.join()} }` : ''}

@@ -113,8 +113,101 @@ describe.each([false, true])('with sleeps = %s', async (sleeps) => {
     expect(await program.main.run('cached')).toBe(0)
     expect(Object(await program.main.run('look')).slice(0, 2)).toEqual([1, 5])
     await program.main.run('calls')
-    await program.upgrade(second)
+    expect((await program.upgrade(second)).transient).toEqual(['last', 'calls'])
     expect(await program.main.run('calls')).toBe(1)
+  })
+})
+
+describe.each([false, true])('what a constructor changes, with sleeps = %s', async (sleeps) => {
+  const top = `let stock = 0, later = 0; const free = [], shelf = { tea: 0 }, bins = new Map([['tea', { n: 0 }]])`
+  const fill = `stock = 2; free.push(1); shelf.tea = 2; shelf.jam = 2; bins.get('tea').n = 2; Shop.#open = true`
+  const STEPS = {
+    sell: `stock = 0; free.pop(); shelf.tea = 0; delete shelf.jam; bins.get('tea').n = 0; Shop.#open = false`,
+    look: `return [stock, free, shelf, bins.get('tea').n, Shop.#open, later]`,
+  }
+  const version = (code: string) => build(top, `static sleeps = ${sleeps}; static #open = false; constructor() { ${code} }`, STEPS)
+  const [first, second] = await Promise.all([version(fill), version(`${fill}; later = 7`)])
+
+  test('stays as calls have left it, also if that is as in the build, and what only the new one fills is filled', async () => {
+    const program = await after(first, 'sell')
+    for (const _ of [1, 2]) {
+      await program.upgrade(second)
+      expect(await program.main.run('look')).toEqual([0, [], { tea: 0 }, 0, false, 7])
+    }
+  })
+})
+
+describe('state beside the values of properties', async () => {
+  const top = (price: number): string => `import { z } from 'zod'; import { z as z3 } from 'zod/v3'; import * as mini from 'zod/mini'
+    const lru = { a: 1, b: 2, c: 3 }, rules = { n: 0, rate: ${price} }, table = [{ price: ${price}, sold: 0 }], log = ['begun']
+    class Item {}; Item.prototype.n = 0
+    const bound = function () { return ++this.n }.bind({ n: 0 }), given = ((all) => all.push(1)).bind(null, [])
+    const bus = new EventTarget(), child = new (class extends EventTarget {})(), stop = new AbortController()
+    const decoder = new TextDecoder(), odd = [1, 2].values().map((n) => n)
+    const Named = z.string(), Outer = z.object({ inner: Object.assign(z.string(), { seen: [] }) }), Preset = z.any().default({ all: [] })
+    const Tree = z.object({ kind: z.enum(['a']).default('a'), get more() { return z.array(Tree).optional() }, id: z.lazy(() => z.uuid()).catch('') })
+    const Either = z.discriminatedUnion('is', [z.object({ is: z.literal(1) }).readonly(), z.strictObject({ is: z.literal(2), by: z.record(z.string(), z.number()) })])
+    const others = [z.enum(['a']), z.tuple([z.email(), z.int().min(1)]), z.union([z.literal('a'), z.date()]), z.string().trim().transform((text) => text).pipe(z.url())]
+    others.push(z3.object({ is: z3.enum(['a']).default('a') }), mini.object({ is: mini.optional(mini.string()) }))
+    bus.addEventListener('x', () => {})`
+  const HIDDEN = {
+    bound: 'bound()',
+    given: 'given()',
+    bus: `bus.addEventListener('x', () => {})`,
+    child: `child.addEventListener('x', () => {})`,
+    decoder: 'decoder.decode(Uint8Array.of(0xc3), { stream: true })',
+    odd: 'odd.next()',
+    Named: 'Named.hits = 1',
+    Outer: 'Outer.shape.inner.seen.push(1)',
+    Preset: 'Preset.parse(undefined).all.push(1)',
+  }
+  const STEPS = {
+    ...HIDDEN,
+    use: `bus.dispatchEvent(new Event('x')); decoder.decode(Uint8Array.of(0xc3, 0xa9)); Outer.parse({ inner: 'a' }); Preset.parse(undefined)
+      for (const one of [Tree, Either, Named]) { one.safeParse({ more: [{}], is: 1 }); one['~standard'].validate({ is: 2 }); z.toJSONSchema(one.optional()) }
+      for (const one of others) for (const given of ['a', ['a', 1], { is: 'a' }]) this.seen = [one.safeParse(given), one.options, one.shape].length
+      return fetch('https://a.example', { signal: stop.signal }).then((response) => response.text())`,
+    change: `delete lru.a; lru.d = 4; lru.a = 1; Item.prototype.n++; self.visits = 1; Math.n = 2; Array.prototype.n ??= 3; rules.n++; Object.freeze(rules); log.push(1)`,
+    look: 'return [Object.keys(lru).join(), new Item().n, self.visits, Math.n, [].n, Object.isFrozen(rules), rules]',
+    sell: 'table[0].sold++',
+  }
+  const [first, second, lenient] = await Promise.all([
+    build(top(1), 'static hits = 0', STEPS),
+    build(top(2), 'static hits = 0', STEPS),
+    build(
+      top(2),
+      `static hits = 0; static startsOver = ${JSON.stringify([...Object.keys(HIDDEN), 'Shop.hits', 'hits', 'Shop.hitz'])}`,
+      STEPS,
+    ),
+  ])
+
+  test('is not seen where there is none', async () => {
+    expect(await (await after(first, 'use')).upgrade(second)).toMatchObject({ kept: ['seen'], warnings: [] })
+  })
+
+  test('is carried if it is the order of keys, a lock, or on a prototype or a global', async () => {
+    const program = await after(first, 'change')
+    for (const _ of [1, 2]) {
+      expect((await program.upgrade(second)).warnings).toEqual([])
+      expect(await program.main.run('look')).toEqual(['b,c,d,a', 1, 1, 2, 3, true, { n: 1, rate: 2 }])
+    }
+  })
+
+  test.each(Object.keys(HIDDEN))('is refused in %s until that may start over', async (name) => {
+    const program = await after(first, name)
+    await expect(program.upgrade(second)).rejects.toThrow(`static startsOver = ['${name}']`)
+    expect((await program.upgrade(lenient)).transient).toEqual([name])
+  })
+
+  test('the report warns of a name in startsOver that matches nothing', async () => {
+    const { warnings } = await (await after(first)).upgrade(lenient)
+    expect(warnings).toEqual(['hits', 'Shop.hitz'].map((name) => expect.stringContaining(`startsOver lists '${name}'`)))
+  })
+
+  test('the report warns once of edits to a collection that keeps its items', async () => {
+    const program = await after(first, 'sell')
+    expect((await program.upgrade(second)).warnings).toEqual([expect.stringContaining('table keeps its previous items')])
+    expect((await program.upgrade(second)).warnings).toEqual([])
   })
 })
 

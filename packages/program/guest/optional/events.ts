@@ -19,6 +19,13 @@ class AbortSignal extends EventTarget {
   reason: unknown
   onabort: ((event: unknown) => void) | null = null
 
+  constructor() {
+    super()
+    // The first listener leaves an empty list behind, which an upgrade would take for a change.
+    this.addEventListener('abort', Boolean)
+    this.removeEventListener('abort', Boolean)
+  }
+
   throwIfAborted(): void {
     if (this.aborted) throw this.reason
   }

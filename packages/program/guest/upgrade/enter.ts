@@ -104,6 +104,7 @@ export function enter(): void {
     refuseLost([...objects, ...ofVariables, ...ofSessions, ...schedules.map(({ target }) => [schedule, Object(target)] as const)])
   checkSchedules()
   checkSetUp(header, hasChanged)
+  for (const name of header.startedOver ?? []) noted.transient.add(name)
   const report: UpgradeReport = {
     objects: header.objects,
     keptSchedules: countByMethod(allSchedules()),

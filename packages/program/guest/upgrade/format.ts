@@ -93,6 +93,8 @@ export interface Header {
   readonly hasSessions?: boolean
   /** The variables that have changed. If this is there, a list with a value for each follows the sessions. */
   readonly variables?: readonly Change[] | undefined
+  /** The changed variables that are left out, since the class lists them in `startsOver`. */
+  readonly startedOver?: readonly string[]
   /** Whether the last part goes on with the views of all instances of libraries. Programs of 3.3.0 and before neither write nor read those. */
   readonly hasViews?: boolean
   /** The packages that the class names in its list of that name. */

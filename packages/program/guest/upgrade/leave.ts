@@ -236,6 +236,7 @@ export function leave(): void {
     hasSchedules: schedules.length > 0,
     hasSessions,
     ...(hasValues && { variables: variables.changes }),
+    ...(variables.startedOver.length > 0 && { startedOver: variables.startedOver }),
     hasViews: true,
     ...(acceptedChanges.length > 0 && { acceptedChanges }),
     work,

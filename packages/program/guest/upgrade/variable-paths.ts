@@ -3,14 +3,15 @@ import { host, type ModuleVariable, PRIVATE_KEYS } from '../host.js'
 import { classes, type Fields } from '../objects.js'
 
 /** docs/wire/programs.md says what each means. */
-type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'hidden'
+type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'lock' | 'hidden'
 
 /** As the node tells it. The root is an index of {@link moduleVariables}, -1 for the default export, or the name of any other variable. */
 export type ToldChange = readonly [How, root: number | string, ...keys: string[]]
 
 /** The place of the default export is empty. `isOnly` says that no other variable has that name. */
 export type Path = readonly [name: string, place: string, isOnly: boolean, ...keys: string[]]
-export type Change = readonly [How, Path]
+/** The digest is that of the items which the top level had put into a collection. */
+export type Change = readonly [How, Path, digest?: number | undefined]
 
 /** Where the top level has put an object, and its contents as a text. An object with a part that is carried has none. */
 export type Place = readonly [Path, contents: string | null]
@@ -74,6 +75,13 @@ export const isHolder = (value: unknown): value is Fields => (typeof value === '
 
 const keyIn = (holder: Fields, key: string): string | symbol =>
   (key.startsWith('#') ? host(PRIVATE_KEYS, holder).find(({ description }) => description === key) : undefined) ?? key
+
+/** The name of a variable, or of a static field with its class. */
+export function nameOf(path: Path): string {
+  const [name, place, isOnly, key] = path
+  const isClass = place === '' ? /^([A-Z]|default$)/.test(name) : typeof slotAt([name, place, isOnly])?.get() === 'function'
+  return (isClass || place === 'global' || name === 'globalThis') && key !== undefined ? `${name}.${key}` : name
+}
 
 /** The bundler makes the name of a class without one from that of its file. */
 const nameOfMain = (): string =>

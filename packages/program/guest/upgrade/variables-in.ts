@@ -9,7 +9,19 @@ import type { Header } from './format.js'
 import { Lost } from './lost.js'
 import { noted } from './report.js'
 import { carryItems } from './take-over.js'
-import { type Change, holdersOf, labelOf, type Path, type Place, pathOf, slotAt, startsOver, type ToldChange } from './variable-paths.js'
+import {
+  type Change,
+  holdersOf,
+  labelOf,
+  nameOf,
+  type Path,
+  type Place,
+  pathOf,
+  slotAt,
+  startsOver,
+  type ToldChange,
+} from './variable-paths.js'
+import { firstDigests } from './variable-watch.js'
 import { shownBy } from './views.js'
 import { staticList } from './work.js'
 
@@ -18,11 +30,26 @@ const MOST_NAMED = 20
 /** The objects of this program that get carried parts. */
 const holders = new Set<unknown>()
 
+/** The names in `startsOver` that the code has nowhere else. */
+const unknownNames: string[] = []
+
+/** Call this when the top level has run. @param words - Those of the user's code. */
+export function checkStartsOver(words: string): void {
+  const has = (word: string): boolean => ` ${words} default globalThis `.includes(` ${word} `)
+  for (const name of staticList('startsOver')) {
+    const [first = '', ...keys] = name.split('.')
+    if (!has(first) || keys.some((key) => /^#?[a-z_$][\w$]*$/i.test(key) && !has(key) && !has(`.${key}`))) unknownNames.push(name)
+  }
+}
+
 /** @param told - The changes of a former program that 3.4.0 or an older version has built. */
-export function expectVariables({ variables = [] }: Header, told: readonly ToldChange[] = []): void {
+export function expectVariables({ variables = [], startedOver = [] }: Header, told: readonly ToldChange[] = []): void {
   const listed = staticList('startsOver')
   const all = [...variables, ...told.map(([how, root, ...keys]): Change => [how, pathOf(root, keys)])]
   for (const [, path] of all) if (startsOver(path, listed)) noted.transient.add(nameOf(path))
+  for (const name of unknownNames)
+    if (!startedOver.includes(name) && !all.some(([, path]) => startsOver(path, [name])))
+      noted.warnings.add(`startsOver lists '${name}', which is no variable or static field; correct it, or remove it`)
   const lost = all.filter(([, path]) => !startsOver(path, listed))
   if (told.length > 0)
     refuse(lost, 'the running build, of DWCP 3.4.0 or older, cannot pass that on; derive it from the fields in the new code, and')
@@ -48,6 +75,8 @@ export function takeVariables(
 ): (readonly [{ readonly what: string; readonly remedy: string; readonly isVariable: true }, Fields])[] {
   const listed = staticList('startsOver')
   const taken = variables.flatMap((change, at) => (startsOver(change[1], listed) ? [] : [[change, values[at]] as const]))
+  // An object is frozen when it has got its changes.
+  taken.sort(([[one]], [[other]]) => Number(one === 'lock') - Number(other === 'lock'))
   refuse(
     taken.flatMap(([change, value]) => (value instanceof Lost || put(change, value) ? [] : [change])),
     'the new code lacks it, has frozen it, or begins it in a way that its contents do not fit; keep it as it was, and export it if no code uses it, or',
@@ -60,9 +89,14 @@ export function takeVariables(
 }
 
 /** @returns false if the new program has no place for the value. */
-function put([how, path]: Change, value: unknown): boolean {
+function put([how, path, digest]: Change, value: unknown): boolean {
   const slot = slotAt(path)
   if (how === 'delete') return slot?.delete() ?? true
+  if (how === 'lock') {
+    const locked = slot?.get()
+    if (!ArrayBuffer.isView(locked)) Reflect.apply(Reflect.get(Object, String(value)), Object, [locked])
+    return true
+  }
   if (slot === undefined || (how !== 'add' && !slot.exists)) return false
   const fresh = slot.get()
   // It holds nothing new if it shows what the new code has made.
@@ -70,6 +104,8 @@ function put([how, path]: Change, value: unknown): boolean {
   noted.kept.add(nameOf(path))
   if (how === 'fill') {
     if (!isObject(fresh) || kindOf(fresh) !== kindOf(value) || (Array.isArray(fresh) && Object.isFrozen(fresh))) return false
+    if (typeof digest === 'number' && (firstDigests.get(fresh) ?? digest) !== digest)
+      noted.warnings.add(`${labelOf(path)} keeps its previous items, although the new code begins it with others; upgraded() can edit them`)
     carryItems(fresh, Object(value))
     return Boolean(Object.assign(fresh, value))
   }
@@ -81,14 +117,7 @@ function put([how, path]: Change, value: unknown): boolean {
     noted.warnings.add(`${labelOf(path)} is still ${was}, although the new code begins it as ${is}`)
   }
   const entries = how === 'add' ? slotAt([path[0], path[1], path[2], ...path.slice(3, -1).map(String)])?.get() : undefined
-  return !(entries instanceof Map || entries instanceof Set || Array.isArray(entries)) && slot.set(value)
-}
-
-/** The name of a variable, or of a static field with its class. */
-function nameOf(path: Path): string {
-  const [name, place, isOnly, key] = path
-  const isClass = place === '' ? /^([A-Z]|default$)/.test(name) : typeof slotAt([name, place, isOnly])?.get() === 'function'
-  return (isClass || name === 'globalThis') && key !== undefined ? `${name}.${key}` : name
+  return !(entries instanceof Map || entries instanceof Set || (Array.isArray(entries) && entries !== Array.prototype)) && slot.set(value)
 }
 
 const namesOf = (paths: readonly Path[]): string[] => [...new Set(paths.map(nameOf))].slice(0, MOST_NAMED)

@@ -9,6 +9,7 @@ import {
   isHolder,
   labelOf,
   moduleVariables,
+  nameOf,
   type Path,
   type Place,
   pathOf,
@@ -17,11 +18,14 @@ import {
   type ToldChange,
   variablesByName,
 } from './variable-paths.js'
+import { firstDigests } from './variable-watch.js'
 import { staticList } from './work.js'
 
 interface Left {
   readonly changes: readonly Change[]
   readonly values: readonly unknown[]
+  /** The names of the changed variables that this class lets start over. */
+  readonly startedOver: readonly string[]
   /** For the objects that the top level has made. */
   readonly places: ReadonlyMap<unknown, () => Place | undefined>
 }
@@ -46,8 +50,11 @@ export function meetVariables(all: readonly ModuleVariable[]): void {
 
 /** @param told - Is undefined on a node of 3.4.0, which does not look. */
 export function leaveVariables(told: readonly ToldChange[] | undefined): Left {
-  if (told === undefined) return { changes: [], values: [], places: new Map() }
-  const all = told.map(([how, root, ...keys]): Change => [how, pathOf(root, keys)])
+  if (told === undefined) return { changes: [], values: [], startedOver: [], places: new Map() }
+  const all = told.map(([how, root, ...keys]): Change => {
+    const path = pathOf(root, keys)
+    return how === 'fill' ? [how, path, firstDigests.get(slotAt(path)?.get())] : [how, path]
+  })
   for (const [object, path, contents] of opaque) if (slotAt(path)?.get() === object && textOf(object) !== contents) all.push(['set', path])
   const places = new Map<unknown, () => Place | undefined>()
   for (const [object, path] of madeAtTopLevel(all)) {
@@ -63,9 +70,11 @@ export function leaveVariables(told: readonly ToldChange[] | undefined): Left {
     if (how === 'hidden') return undefined
     for (const [holder, first] of holdersOf(change)) places.set(holder, () => [first, null])
     const value = how === 'delete' ? undefined : slotAt(path)?.get()
+    if (how === 'lock') return Object.isFrozen(value) ? 'freeze' : Object.isSealed(value) ? 'seal' : 'preventExtensions'
     return how === 'fill' ? copyOf(Object(value)) : value
   })
-  return { changes, values, places }
+  const startedOver = [...new Set(all.flatMap(([, path]) => (startsOver(path, listed) ? nameOf(path) : [])))]
+  return { changes, values, startedOver, places }
 }
 
 /** The collection itself stands for the next program's own, so its items travel in a copy. */
@@ -76,7 +85,7 @@ function copyOf(collection: object): object {
 
 /** Finds objects by the variables and properties that have not changed. It calls no getter and no trap. */
 function madeAtTopLevel(changes: readonly Change[]): Map<object, Path> {
-  const changed = new Set(changes.map(([, path]) => `${path[1]} ${labelOf(path)}`))
+  const changed = new Set(changes.flatMap(([how, path]) => (how === 'lock' ? [] : `${path[1]} ${labelOf(path)}`)))
   const found = new Map<object, Path>()
   const reach = (value: unknown, pathTo: () => Path): void => {
     if (!isHolder(value) || found.size >= MAX_PLACES || found.has(value) || host(KEY_COUNT, value) < 0) return

@@ -16,7 +16,14 @@ const PRIVATE_MEMBER = /^( +) {2}(?:(?:get|set|async) |\*)*#[\p{ID_Continue}$]+(
 const GENERATED = /^(import|require|init)_|_exports\d*$/
 /** The variables of a file that is evaluated at its first import are set then, which would overwrite carried values. */
 const LAZY_FILE = /^ {2}var init_[\w$]+ = __esm\(/
-const GLOBAL_OBJECT = `((all) => ({ name: 'globalThis', place: 'global', get: () => all, set() {} }))(globalThis)`
+const GLOBAL = String.raw`(?<![\w$#.])([A-Z]\w*|console|crypto|performance)`
+const MEMBER = String.raw`(?:\.[\w$]+|\[[^\]]{1,200}\])`
+/** The ways to write a property of what may be a global. */
+const WRITES = [
+  String.raw`${GLOBAL}${MEMBER}+(?: (?:[-+*/%|&^?]{0,2}|<<|>>>?)= |\+\+|--)`,
+  String.raw`(?:\+\+|--|\bdelete )${GLOBAL}${MEMBER}`,
+  String.raw`\b(?:Object|Reflect)\.(?:assign|set|definePropert(?:y|ies))\(${GLOBAL}`,
+].map((source) => new RegExp(source, 'g'))
 const SERVE = '$dwcp.serve('
 
 /** Adds the statement that sets `declared` of guest/host.ts. No line moves, so the line table stays right. */
@@ -37,9 +44,6 @@ export function withDeclarations(code: string, { map, inputs, main }: Bundle, hi
   }
   const variables = new Map<string, string>()
   const own = new Map<string, string>()
-  // Libraries put things of their own there, so it counts only if the user's code names it.
-  if (texts.some((text, index) => files[fileOfLine[index] ?? -1]?.file === '' && /\bglobalThis\b/.test(text)))
-    own.set('globalThis', GLOBAL_OBJECT)
   eachMapping(new TraceMap(map), ({ generatedLine: line, generatedColumn: column, name: original }) => {
     if (original === null && column > 18) return
     const text = texts[line - 1] ?? ''
@@ -55,9 +59,31 @@ export function withDeclarations(code: string, { map, inputs, main }: Bundle, hi
     else if (original !== null && (/\b(class|function) $/.test(before) || text.startsWith(' = ', column + name.length)))
       file.renamed[name] = original
   })
-  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], own: [${[...own.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))}, hidden: ${hidden} }`
+  const ownCode = texts.filter((_, index) => files[fileOfLine[index] ?? -1]?.file === '').join('\n')
+  const globals = globalsOf(ownCode)
+    .filter((name) => !variables.has(name))
+    .map((name) => `((all) => ({ name: '${name}', place: 'global', get: () => all, set() {} }))(globalThis.${name})`)
+  const words = ownCode.includes('startsOver') ? wordsOf(ownCode) : []
+  const declared = `{ words: ${JSON.stringify(words.join(' '))}, files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], own: [${[...globals, ...own.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))}, hidden: ${hidden} }`
   const at = code.lastIndexOf(SERVE)
   return `${code.slice(0, at)}$dwcp.declared = ${declared}; ${code.slice(at)}`
+}
+
+/** The globals that count as variables. Libraries put things of their own there, so one counts only if the user's code uses it so. */
+function globalsOf(code: string): string[] {
+  // The bundler renames a variable or a parameter that has the name of a global which is in use.
+  const usesAlias = (name: string): boolean =>
+    new RegExp(String.raw`(?<![\w$#."/-])${name}(?:\.\w|[[,;)])`).test(code) &&
+    !new RegExp(String.raw`\b(?:var|let|const) ${name}\b|[(,] ?${name}(?:, [\w$, ]*)?\) (?:=>|\{)`).test(code)
+  const written = WRITES.flatMap((pattern) => Array.from(code.matchAll(pattern), ([, name = '']) => name))
+  return [...new Set([...(/\bglobalThis\b/.test(code) || ['self', 'global'].some(usesAlias) ? ['globalThis'] : []), ...written])]
+}
+
+/** The words outside of strings, also as they were before the bundler renamed them. That of a member begins with a dot. */
+function wordsOf(code: string): string[] {
+  const bare = code.replaceAll(/"(?:[^"\\\n]|\\.)*"/g, '').replaceAll(/\bstatic |\.\.\./g, (mark) => (mark === '...' ? ' ' : '.'))
+  const words = bare.match(/\.?#?[\p{ID_Continue}$]+/gu) ?? []
+  return [...new Set(words.flatMap((word) => [word, word.replace(/\d$/, ''), word.replace(/^_|\d+$/g, '')]))]
 }
 
 /** The first and the last line of each class whose instances have #private members. The bundler indents all code alike. */

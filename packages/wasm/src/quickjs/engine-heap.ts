@@ -49,6 +49,8 @@ const BUFFER = { length: 0, data: 12 } as const
 /** The classes of functions that have bytecode, beside that of a plain closure. */
 const CLOSURES = new Set(['GeneratorFunction', 'AsyncFunction', 'AsyncGeneratorFunction'])
 const VARIABLE_VALUE = 12
+/** This bit of an object's flags is cleared when it is frozen or sealed. */
+const EXTENSIBLE = 2
 /** The upper bits of a property's flags are 1 if it has accessors, and more if it is made at its first use. */
 const FIRST_SPECIAL_FLAG = 2 ** 30
 /** The upper two bits of the second word of an atom are 2 or 3 for a symbol. A private name is a symbol with this word. */
@@ -139,6 +141,10 @@ export class EngineHeap {
     return this.word(object + OBJECT.flags) >>> 16
   }
 
+  isExtensible(object: number): boolean {
+    return (this.word(object + OBJECT.flags) & EXTENSIBLE) !== 0
+  }
+
   /** The engine's name for the class, which no code can change. */
   className(id: number): string {
     return this.#key(this.word(this.word(this.#runtime + RUNTIME.classes) + id * RUNTIME.classBytes + 4)) ?? ''
@@ -182,10 +188,15 @@ export class EngineHeap {
 
   /** Whether a `WeakMap` has a value for the object. */
   isWeakKey(object: number): boolean {
-    for (let use = this.word(object + OBJECT.weakUses); use !== 0; use = this.word(use + WEAK_USE.next)) {
-      if (this.word(use + WEAK_USE.kind) === 0 && this.tag(this.word(use + WEAK_USE.record) + WEAK_USE.value) !== TAG.undefined) return true
-    }
-    return false
+    return this.word(object + OBJECT.weakUses) !== 0 && this.weakValues(object).length > 0
+  }
+
+  /** The values that all `WeakMap`s have for the object. */
+  weakValues(object: number): number[] {
+    const values: number[] = []
+    for (let use = this.word(object + OBJECT.weakUses); use !== 0; use = this.word(use + WEAK_USE.next))
+      if (this.word(use + WEAK_USE.kind) === 0) values.push(this.word(use + WEAK_USE.record) + WEAK_USE.value)
+    return values.filter((value) => this.tag(value) !== TAG.undefined)
   }
 
   /** The items of an array that has them side by side. */

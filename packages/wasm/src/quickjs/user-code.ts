@@ -9,6 +9,8 @@ export interface Root {
   readonly value: number
   /** The functions that share it. If this is given, the variable lives only as long as one of them. */
   readonly holders?: readonly number[]
+  /** Whether it is a global, such as `Math`, to which the user's files assign properties. */
+  readonly isGlobal?: boolean
 }
 
 interface SourceFile {
@@ -78,7 +80,8 @@ export class UserCode {
     const heap = this.#heap
     const listed = this.#objectsIn('moduleVariables').flatMap((variable, id): Root[] => {
       const [first] = heap.captured(heap.object(heap.property(variable, 'get')))
-      return first === undefined ? [] : [{ id, value: first[1] }]
+      const isGlobal = heap.text(heap.property(variable, 'place') ?? 0) === 'global'
+      return first === undefined ? [] : [{ id, value: first[1], isGlobal }]
     })
     const mainName = heap.text(heap.property(heap.object(this.#main), 'name') ?? 0) ?? 'default'
     const hidden = new Map<number, Root & { readonly holders: number[] }>()
@@ -96,6 +99,16 @@ export class UserCode {
       ...listed,
       ...[...hidden.values()].filter(({ value }) => !others.has(value)),
     ]
+  }
+
+  /**
+   * What the constructors of a running class have changed: the keys of each object, and for 0 the ids of variables.
+   * guest/upgrade/variable-watch.ts of @dwcp/program notes that.
+   */
+  changedByConstructors(now: EngineHeap): ReadonlyMap<number, ReadonlySet<string>> {
+    const map = this.#heap.object(this.#variables.get('changedByConstructors'))
+    const keysAt = (set: number): Set<string> => new Set(Array.from(now.keys(now.object(set)), (key) => now.text(key) ?? ''))
+    return new Map(map === 0 ? [] : Array.from(now.keys(map), (holder) => [now.object(holder), keysAt(holder + VALUE_BYTES)]))
   }
 
   /** The bundler's object for `import * as` only has getters for the variables of a file. */

@@ -1,6 +1,8 @@
+import { hash } from 'node:crypto'
 import type { AuditRecord } from '@dwcp/control'
 import type { Command } from '../../command.js'
 import type { DirectoryFlags } from '../../connection/node-flags.js'
+import { carriesNoVariables, refuseClass } from '../../connection/older-upgrades.js'
 import { addControlFlags, withControl } from '../../connection/reach-control.js'
 import { shownState } from '../../connection/shown-state.js'
 import { toneOf } from '../../dashboard/spec-tones.js'
@@ -74,7 +76,17 @@ export function addSpecCommands(program: Command): void {
 async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolean; readonly retry?: boolean }): Promise<void> {
   const { dryRun = false, retry } = flags
   const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage, cacheFolder: buildsFolder() })
-  await withControl(flags, async (control, output) => {
+  await withControl(flags, async (control, output, caller) => {
+    const modules = new Map(
+      specs.flatMap((spec) => (spec.kind === 'workload' && typeof spec.program === 'object' ? [[spec.name, spec.program]] : [])),
+    )
+    if (modules.size > 0 && (await carriesNoVariables(caller))) {
+      for (const { spec } of (await control.get()).specs) {
+        const module = modules.get(spec.name)
+        if (module !== undefined && spec.kind === 'workload' && spec.program !== `sha256:${hash('sha256', module)}`)
+          await refuseClass(spec.name, module)
+      }
+    }
     await followChanges(control, await control.apply(specs, { dryRun, retry, onUpload: uploadNotices() }), flags, output)
   })
 }

@@ -5,11 +5,12 @@ import { answerWith } from '../../connection/call.js'
 import { type DryRunFlags, printDryRun } from '../../connection/dry-run.js'
 import { tellLosses } from '../../connection/loss-notice.js'
 import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../../connection/node-flags.js'
+import { carriesNoVariables, refuseClass } from '../../connection/older-upgrades.js'
 import { findOrderTaker } from '../../connection/running-node.js'
 import { outputFor } from '../../terminal/output.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { addImageUpgradeFlags, type ImageUpgradeFlags, programOf, upgradeImage } from '../machines/upgrade-image.js'
-import { programArguments } from '../program-source.js'
+import { loadProgram, programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { upgradeLines } from './upgrade-text.js'
 
@@ -88,6 +89,7 @@ async function callOwner(
   const { caller, directory } = taker
   if (operation === 'revive' && (await tellLosses(caller, operation, workload)))
     await confirmLoss(flags, { question: `Revive ${workload} from that copy?`, declined: 'nothing was changed' })
+  if (source !== undefined && (await carriesNoVariables(caller))) await refuseClass(workload, (await loadProgram(source)).module)
   const args = {
     workload,
     ...expectedIn(flags),

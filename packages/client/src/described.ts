@@ -47,7 +47,7 @@ export interface DrainProgress {
   /** The machines whose new host has failed them, and that were booted anew on this node. Their memory is lost. Absent if there are none. */ readonly rebooted?: ReadonlyArray<string>
   /** The workloads of other nodes that still count on a copy on this disk. */ readonly copies: ReadonlyArray<string>
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */ readonly degraded?: ReadonlyArray<string>
-  /** The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not look. */ readonly snapshots?: ReadonlyArray<string>
+  /** The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not check for them. */ readonly snapshots?: ReadonlyArray<string>
   /** Present with `shutdownTimeoutMs`: what has become of each machine that has not moved. One is `left` if its move cannot be settled. */ readonly shutDown?: ReadonlyArray<{ readonly workload: string; readonly outcome: "left" | "plug pulled" | "shut down" }>
   /** The machines with open connections through this node, if there are any. Those end when the node closes. */ readonly doors?: ReadonlyArray<{ readonly workload: string; readonly ports: ReadonlyArray<{ readonly host: string; readonly port: number; readonly guestPort: number; readonly problem?: string; readonly isContested?: boolean }>; readonly connections: number }>
 }
@@ -62,7 +62,7 @@ export interface DrainReport {
   /** The machines whose new host has failed them, and that were booted anew on this node. Their memory is lost. Absent if there are none. */ readonly rebooted?: ReadonlyArray<string>
   /** The workloads of other nodes that still count on a copy on this disk. */ readonly copies: ReadonlyArray<string>
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */ readonly degraded?: ReadonlyArray<string>
-  /** The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not look. */ readonly snapshots?: ReadonlyArray<string>
+  /** The machines of which snapshots are left on this disk, if there are any. A drain with `only` or `shutdownTimeoutMs` does not check for them. */ readonly snapshots?: ReadonlyArray<string>
   /** Present with `shutdownTimeoutMs`: what has become of each machine that has not moved. One is `left` if its move cannot be settled. */ readonly shutDown?: ReadonlyArray<{ readonly workload: string; readonly outcome: "left" | "plug pulled" | "shut down" }>
   /** The machines with open connections through this node, if there are any. Those end when the node closes. */ readonly doors?: ReadonlyArray<{ readonly workload: string; readonly ports: ReadonlyArray<{ readonly host: string; readonly port: number; readonly guestPort: number; readonly problem?: string; readonly isContested?: boolean }>; readonly connections: number }>
 }
@@ -127,15 +127,15 @@ export interface FleetMember {
   /** Where it listens. Absent while that is not known. */ readonly address?: Address
   readonly state: "alive" | "gone" | "suspect"
   readonly isSelf: boolean
-  /** False for a node of a version without gossip. Only its name, its address and the state of this node's link to it are known. */ readonly gossips: boolean
-  /** Its version and the commit of its build, such as `3.0.0+1a2b3c4d`. Absent before 3.0.0, and if an application has bundled DWCP. */ readonly version?: string
+  /** Always true. Nodes and commands of 3.4.0 read it. */ readonly gossips: boolean
+  /** Its version and the commit of its build, such as `3.0.0+1a2b3c4d`. Absent if an application has bundled DWCP. */ readonly version?: string
   /** The class of this node's link to it. It is `hybrid` until the link has been measured. Absent while there has been no link. */ readonly mode?: "datacenter" | "hybrid" | "internet"
   /** Set if other nodes cannot dial it, so that it needs a relay. */ readonly isHidden?: boolean
   readonly capacity?: { readonly cpuMilli: number; readonly memoryBytes: number }
   /** The capacity less the demands of its workloads. */ readonly free?: { readonly cpuMilli: number; readonly memoryBytes: number }
   readonly labels: Readonly<Record<string, string>>
   /** The kinds of workloads that it runs. Absent for a node of a version that runs only WebAssembly programs. */ readonly kinds?: ReadonlyArray<string>
-  /** What its drivers say of its host, by their kinds. Absent until they have said something, and for a node of 3.1.0 or earlier. */ readonly traits?: Readonly<Record<string, Readonly<Record<string, string>>>>
+  /** What its drivers say of its host, by their kinds. Absent until they have said something. */ readonly traits?: Readonly<Record<string, Readonly<Record<string, string>>>>
   /** The bridges that it offers to machines. Absent until it has said which, and if it runs no machines. A node of 3.4.0 has none. */ readonly bridges?: ReadonlyArray<string>
   /** Its trust domain. Absent without a trust store, and until this node has had a session with it. */ readonly domain?: "trusted" | "untrusted"
   /** A draining node accepts no workloads. */ readonly isDraining: boolean
@@ -286,7 +286,7 @@ export interface NodeMigrationReport {
   /** How its pages were encoded, and by which codecs. */ readonly encoding: { readonly rawBytes: number; readonly wireBytes: number; readonly pages: { readonly full: number; readonly zero: number; readonly unchanged: number; readonly duplicate: number; readonly delta: number }; readonly payloadBytes: { readonly delta: number; readonly raw: number; readonly lz4: number; readonly zstd: number } }
   /** What the target of a machine had already. `rawBytes` does not count it. */ readonly reusedBytes?: { readonly disksFromReplica: number; readonly disksFromOldCopy: number; readonly disksFromImage: number; readonly memoryFromDisks: number; readonly memoryFromBaseline: number }
   /** How many connections of their own carried the pages, each with a native thread. Absent if they went through the session. */ readonly lanes?: number
-  /** Present if the move was prepared: what had been sent before its order. The byte counts above include that, while `totalMs` and `rounds` begin at the order. */ readonly prepared?: { readonly rawBytes: number; readonly wireBytes: number }
+  /** Present if the move was prepared: what had been sent before the command to move. The byte counts above include that, while `totalMs` and `rounds` begin at that command. */ readonly prepared?: { readonly rawBytes: number; readonly wireBytes: number }
 }
 
 /** Such a workload as a node lists it. */
@@ -399,11 +399,11 @@ export const WORKLOAD_STATUSES: readonly WorkloadStatusName[] = ["lost","failed"
 
 /** The codes whose `details.reason` is one of a list. */
 // biome-ignore format: it is generated
-export type CodeWithReason = 'EADDRINUSE' | 'ERR_CORE_ADDRESS' | 'ERR_CORE_BUSY' | 'ERR_CORE_OPERATION' | 'ERR_CORE_SNAPSHOT' | 'ERR_CORE_UNKNOWN_NODE' | 'ERR_CORE_UNKNOWN_WORKLOAD' | 'ERR_MACHINE_HOST' | 'ERR_MACHINE_SNAPSHOT' | 'ERR_OWNERSHIP_EPOCH'
+export type CodeWithReason = 'EADDRINUSE' | 'ERR_CORE_ADDRESS' | 'ERR_CORE_BUSY' | 'ERR_CORE_NO_ROOM' | 'ERR_CORE_OPERATION' | 'ERR_CORE_SNAPSHOT' | 'ERR_CORE_UNKNOWN_NODE' | 'ERR_CORE_UNKNOWN_WORKLOAD' | 'ERR_MACHINE_DEFINITION' | 'ERR_MACHINE_HOST' | 'ERR_MACHINE_SNAPSHOT' | 'ERR_OWNERSHIP_EPOCH'
 
 /** What `details.reason` of those codes can be. A node of a later version may have further reasons. */
 // biome-ignore format: it is generated
-export type ErrorReason = 'bad-argument' | 'already-there' | 'ambiguous' | 'damaged' | 'declared' | 'elsewhere' | 'ended' | 'lost' | 'missing' | 'moved' | 'name-taken' | 'no-majority' | 'not-allowed' | 'not-started' | 'off' | 'other-epoch' | 'other-machine' | 'other-node' | 'other-order' | 'other-uid' | 'port-in-use' | 'shutting-down' | 'too-many' | 'unknown-node' | 'unreachable'
+export type ErrorReason = 'bad-argument' | 'already-there' | 'ambiguous' | 'bridge-of-tenant' | 'damaged' | 'declared' | 'elsewhere' | 'ended' | 'lost' | 'missing' | 'moved' | 'name-taken' | 'no-bridge' | 'no-majority' | 'not-allowed' | 'not-started' | 'off' | 'other-epoch' | 'other-machine' | 'other-node' | 'other-order' | 'other-uid' | 'port-in-use' | 'shutting-down' | 'too-many' | 'unknown-node' | 'unreachable'
 
 /** The codes of the errors of nodes. */
 // biome-ignore format: it is generated

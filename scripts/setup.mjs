@@ -49,7 +49,7 @@ async function buildTestGuest() {
   await buildGuest({ onBuild: () => console.log("setup: building the test guest from Debian's packages") }).catch((error) =>
     console.log(`setup: going without virtual machines: ${error.message}`),
   )
-  const { buildKernel } = await import(new URL('../packages/dwcp/dist/machines.js', import.meta.url).href)
+  const { buildKernel } = await import(new URL('../packages/dwcp/dist/internal-machines.js', import.meta.url).href)
   await buildKernel().catch((error) => console.log(`setup: going without container images: ${error.message}`))
 }
 

@@ -13,6 +13,8 @@ const KEEP = '// biome-ignore format: it is generated\n'
 const SOURCES = [
   'dwcp/src/index',
   'dwcp/src/entries/machines',
+  'dwcp/src/entries/internal-machines',
+  'dwcp/src/entries/security',
   'dwcp/src/entries/consensus',
   'program/src/messages/failure',
   'control/src/specs/check-specs',

@@ -9,5 +9,5 @@ test('a declared machine gets no new image for a disk, and is told of a disk tha
   expect(changeOfDisks(former, { ...plain, disks: ['data:1GiB'] })).toEqual({})
   expect(changeOfDisks(former, { ...plain, diskImages: { data: 'sha256:2' } }).refusal).toContain('the disk data')
   expect(changeOfDisks(plain, former).refusal).toContain('the disk data')
-  expect(changeOfDisks(former, plain).note).toMatch(/takes out .*: data$/)
+  expect(changeOfDisks(former, plain).note).toMatch(/takes out .*: data\. .*\.saved/)
 })

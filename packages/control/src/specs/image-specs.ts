@@ -55,14 +55,18 @@ export function changeOfDisks(former: WorkloadSpec, next: WorkloadSpec): { reado
   const [changed] = Object.entries(next.diskImages ?? {}).find(([disk, image]) => former.diskImages?.[disk] !== image) ?? []
   if (changed !== undefined && former.diskImage !== undefined)
     return {
-      refusal: `"diskImages" cannot give the disk ${changed} a new image. Keep the entry as it was, or name the disk only in "disks"`,
+      refusal:
+        `"diskImages" cannot give the disk ${changed} a new image, since its machine exists already. ` +
+        `Name the disk only in "disks", as ${changed}:SIZE. It keeps its data if the machine has it, and otherwise begins empty`,
     }
   const namesIn = ({ diskImages = {}, disks = [] }: WorkloadSpec): readonly string[] => [
     ...disks.map((text) => text.split(':')[0] ?? text),
     ...Object.keys(diskImages),
   ]
   const gone = [...new Set(namesIn(former))].filter((name) => !namesIn(next).includes(name))
-  return gone.length === 0 ? {} : { note: `its next start takes out the disks that the spec no longer names: ${gone.join(', ')}` }
+  if (gone.length === 0) return {}
+  const kept = `Their files are then moved into <the machine's directory>.saved. To keep a disk, name it in "disks" as NAME:SIZE`
+  return { note: `its next start takes out the disks that the spec no longer names: ${gone.join(', ')}. ${kept}` }
 }
 
 export const isImageVersion = (program: string): boolean => program.startsWith(PREFIX)

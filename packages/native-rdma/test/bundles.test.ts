@@ -18,7 +18,7 @@ beforeAll(async () => {
   await build({
     config: false,
     silent: true,
-    entry: entries.map((entry) => join(import.meta.dirname, `../src/${entry}.ts`)),
+    entry: [...entries, 'internal-pipe'].map((entry) => join(import.meta.dirname, `../src/${entry}.ts`)),
     outDir: folder,
     format: ['esm', 'cjs'],
     shims: true,
@@ -184,7 +184,7 @@ test.runIf(hasPipes)('a worker terminated in the middle of runs of pipes leaves 
       const { parentPort } = require('node:worker_threads')
       const { once } = require('node:events')
       const net = require('node:net')
-      const m = require(\${JSON.stringify(F + '/pipe.cjs')})
+      const m = require(\${JSON.stringify(F + '/internal-pipe.cjs')})
       const { lendMemory } = require(\${JSON.stringify(F + '/memory.cjs')})
       const memories = [0, 1].map(() => new WebAssembly.Memory({ initial: 64, maximum: 64 }))
       new Uint8Array(memories[0].buffer).fill(7)

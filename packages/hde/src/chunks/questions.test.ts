@@ -62,8 +62,8 @@ test('a question that takes one chunk for an object of a terabyte costs little m
   const { heapUsed, external } = process.memoryUsage()
   expect(answer.length).toBe(2 + count / 8)
   expect(turns).toBeGreaterThan(count / 8_192)
-  // A base for each part would take 880 bytes a part.
-  expect(heapUsed + external - before.heapUsed - before.external).toBeLessThan(200 * count)
+  // A base for each part would take 880 bytes a part. Garbage that waits for its collection counts too, and can reach 200.
+  expect(heapUsed + external - before.heapUsed - before.external).toBeLessThan(400 * count)
 })
 
 test('a question that finds more than the object has is refused', async () => {

@@ -18,7 +18,7 @@ const LEFT_OUT = process.env['DWCP_QUICK'] === '1' ? SLOW_SCENARIOS : []
 
 /** These have commands of their own, `test:manual` and `check:deps`, so that `npm test` keeps its time. */
 const MANUAL = ['scripts/manual.test.ts', 'scripts/examples.test.ts', 'scripts/readmes.test.ts']
-const GATES = ['scripts/deps.test.ts', 'scripts/core-types.test.ts']
+const GATES = ['deps', 'core-types', 'released', 'api-client', 'operations-reference'].map((name) => `scripts/${name}.test.ts`)
 /** These must reach no network, so only `test:kube` and `test:pods` run them. */
 const DEPLOY = process.env['DWCP_DEPLOY'] === '1' ? ['scripts/deploy/*.test.ts'] : []
 

@@ -1,10 +1,10 @@
 import { similarWord } from '@dwcp/base'
 import type { FlagsOfNode, FleetFlags } from '@dwcp/core/internal'
 import type { Command } from '../../command.js'
-import { answerWith, isUnknownOperation } from '../../connection/call.js'
+import { answerWith } from '../../connection/call.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../../connection/node-flags.js'
 import { reachFleet } from '../../connection/reach-fleet.js'
-import { usageError, versionMismatch } from '../../errors.js'
+import { usageError } from '../../errors.js'
 import { outputFor } from '../../terminal/output.js'
 import { failCheck } from '../../terminal/problems.js'
 import { formatTable } from '../../terminal/table.js'
@@ -60,9 +60,7 @@ export function addFlagsCommand(program: Command): void {
 /** An order fails, with its result printed, unless every node obeys. */
 async function ask(operation: string, args: object, { dir, json, reason }: CommonFlags): Promise<void> {
   using node = await reachFleet(dir)
-  const answer = await node.caller.call(operation, { ...args, reason }).catch((error: unknown) => {
-    throw isUnknownOperation(error) ? versionMismatch() : error
-  })
+  const answer = await node.caller.call(operation, { ...args, reason })
   const result = answerWith<FleetFlags>(answer, 'flags', 'orders', 'nodes')
   outputFor(json).tell(flagLines(result), result)
   const troubles = troublesOf(result)

@@ -7,7 +7,7 @@ import type { DirectoryFlags } from '../../connection/node-flags.js'
 import type { ReachedNode } from '../../connection/state-directory.js'
 import { listenForInterruption } from '../../terminal/interruption.js'
 import { printNotice } from '../../terminal/output.js'
-import { explainOldNode, reachMachine } from './reach-machine.js'
+import { reachMachine } from './reach-machine.js'
 
 interface ConsoleFlags extends DirectoryFlags {
   readonly history?: boolean
@@ -116,9 +116,7 @@ class ConsoleLine implements Disposable {
         if (this.#nodes.get(operation)?.caller.input?.destroyed) this.#hangUp(operation)
         const node = this.#nodes.get(operation) ?? (await reachMachine(operation, this.machine, this.#directories))
         this.#nodes.set(operation, node)
-        const answer = await node.caller
-          .call(operation, { workload: this.machine, ...args }, { signal })
-          .catch(explainOldNode('console', node))
+        const answer = await node.caller.call(operation, { workload: this.machine, ...args }, { signal })
         this.#wasReached = true
         return answer
       } catch (error) {

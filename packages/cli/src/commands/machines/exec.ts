@@ -7,7 +7,7 @@ import { type DirectoryFlags, expectedIn } from '../../connection/node-flags.js'
 import { cliError, usageError } from '../../errors.js'
 import { listenForInterruption } from '../../terminal/interruption.js'
 import { readEnv } from '../settings/env-flags.js'
-import { explainOldNode, reachMachine } from './reach-machine.js'
+import { reachMachine } from './reach-machine.js'
 
 export interface ExecFlags extends DirectoryFlags {
   readonly tty?: boolean
@@ -51,7 +51,7 @@ export async function runExec(machine: string, command: readonly string[], flags
     using signal = listenForInterruption()
     return await node.caller.call('exec', { workload: machine, ...expectedIn(flags), command, ...withoutUndefined(given) }, { signal })
   }
-  const { session } = answerWith<{ session: string }>(await start().catch(explainOldNode('exec', node)), 'session')
+  const { session } = answerWith<{ session: string }>(await start(), 'session')
   using ending = new LinkedAbort()
   const call = sessionCalls(node.caller, session, ending.signal)
   try {

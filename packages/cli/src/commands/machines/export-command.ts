@@ -1,14 +1,14 @@
 import { receiveDisks, type SentDisks, withoutUndefined } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../../command.js'
-import { answerWith } from '../../connection/call.js'
+import { answerWith, isUnknownOperation } from '../../connection/call.js'
 import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../../connection/node-flags.js'
 import { cliError, usageError } from '../../errors.js'
 import { listenForInterruption } from '../../terminal/interruption.js'
 import { createProgressDisplay } from '../../terminal/progress-display.js'
 import { formatTable, right } from '../../terminal/table.js'
 import { formatBytes } from '../../terminal/units.js'
-import { explainOldNode, reachAnyNode } from './reach-machine.js'
+import { reachAnyNode } from './reach-machine.js'
 
 interface ExportFlags extends DirectoryFlags {
   readonly from?: string
@@ -43,7 +43,10 @@ async function exportDisks(workload: string, folder: string, flags: ExportFlags,
     async (take) => {
       const onEvent = ({ data, name, offset }: Readonly<Record<string, unknown>>): Promise<void> =>
         take({ name: String(name), offset: Number(offset), data: String(data) })
-      const answer = await taker.caller.call('export-disks', args, { signal, onEvent }).catch(explainOldNode('export-disks', taker))
+      const answer = await taker.caller.call('export-disks', args, { signal, onEvent }).catch((error: unknown) => {
+        if (!isUnknownOperation(error)) throw error
+        throw cliError('ERR_CLI_CONTROL', `the node of ${taker.directory} has 3.4.0, which exports no disks: upgrade it`, error)
+      })
       return answerWith<SentDisks & { readonly notes: readonly string[] }>(answer, 'disks', 'notes')
     },
     ({ writtenBytes }) => display.amount(writtenBytes, undefined),

@@ -5,7 +5,7 @@ import { addDirectoryFlag, type DirectoryFlags, expectedIn } from '../../connect
 import { listenForInterruption } from '../../terminal/interruption.js'
 import { formatBytes, parseBytes, parseDuration, wholeNumber } from '../../terminal/units.js'
 import { addExecCommand } from './exec-command.js'
-import { explainOldNode, reachMachine } from './reach-machine.js'
+import { reachMachine } from './reach-machine.js'
 
 interface Outcome {
   readonly condition: string
@@ -92,7 +92,7 @@ async function give(
 ): Promise<Outcome & { readonly workload: string }> {
   using signal = listenForInterruption()
   using node = await reachMachine(operation, args.workload, flags.dir)
-  const answer = await node.caller.call(operation, { ...args, ...expectedIn(flags) }, { signal }).catch(explainOldNode(operation, node))
+  const answer = await node.caller.call(operation, { ...args, ...expectedIn(flags) }, { signal })
   return { workload: args.workload, ...answerWith<Outcome>(answer, 'condition') }
 }
 

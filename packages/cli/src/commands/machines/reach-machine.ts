@@ -1,9 +1,7 @@
 import { isDwcpError } from '@dwcp/interface'
-import { isUnknownOperation } from '../../connection/call.js'
 import { reachFleet } from '../../connection/reach-fleet.js'
 import { findOnlyNode, findOrderTaker } from '../../connection/running-node.js'
 import { closeAll, type ReachedNode, reachNodes } from '../../connection/state-directory.js'
-import { cliError } from '../../errors.js'
 
 /** Finds a node that can give an order to a machine. If there is only one, it is asked nothing else, since a tenant may not do that. */
 export async function reachMachine(operation: string, machine: string, directories: readonly string[]): Promise<ReachedNode> {
@@ -21,14 +19,6 @@ export function reachForStart(machine: string, directories: readonly string[]): 
     member?.caller.close()
     throw error
   })
-}
-
-/** Returns a handler of errors that says so if a node is too old for a command. Such a node only lists all operations that it has. */
-export function explainOldNode(command: string, { directory }: Pick<ReachedNode, 'directory'>): (error: unknown) => never {
-  return (error) => {
-    if (!isUnknownOperation(error)) throw error
-    throw cliError('ERR_CLI_CONTROL', `the node of ${directory} runs a version that is too old for "${command}": upgrade it`, error)
-  }
 }
 
 /** If there is only one node, it is asked nothing else, since a tenant may not look at the fleet. */

@@ -13,7 +13,7 @@ import { createProgressDisplay } from '../../terminal/progress-display.js'
 import { formatTable, right } from '../../terminal/table.js'
 import { formatBytes } from '../../terminal/units.js'
 import { type ConfirmFlags, confirm, confirmLoss } from '../confirm.js'
-import { explainOldNode, reachAnyNode } from './reach-machine.js'
+import { reachAnyNode } from './reach-machine.js'
 
 interface ChoiceFlags extends DirectoryFlags, ConfirmFlags {
   readonly on?: string
@@ -189,8 +189,7 @@ async function clone(workload: string, as: string, flags: CloneFlags, { output }
   if (!done.isRunning) failCheck(`${as} has not started`)
 }
 
-const call = (taker: ReachedNode, operation: string, args: Record<string, unknown>): Promise<unknown> =>
-  taker.caller.call(operation, args).catch(explainOldNode('snapshot', taker))
+const call = (taker: ReachedNode, operation: string, args: Record<string, unknown>): Promise<unknown> => taker.caller.call(operation, args)
 
 async function callLong<Result extends Done>(taker: ReachedNode, output: Output, long: LongCall): Promise<Result> {
   using signal = listenForInterruption({ ordersJob: true })
@@ -199,7 +198,6 @@ async function callLong<Result extends Done>(taker: ReachedNode, output: Output,
   const onEvent = ({ readBytes }: Readonly<Record<string, unknown>>): void => display.amount(Number(readBytes), undefined)
   const answer = await taker.caller
     .call(long.operation, long.args, { signal, onEvent })
-    .catch(explainOldNode('snapshot', taker))
     .catch((error: unknown) =>
       Promise.reject(isDwcpError(error, 'ERR_CLI_INTERRUPTED') ? cliError('ERR_CLI_INTERRUPTED', long.interrupted, error) : error),
     )

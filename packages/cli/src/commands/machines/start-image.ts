@@ -8,7 +8,6 @@ import { printNotice } from '../../terminal/output.js'
 import { formatBytes } from '../../terminal/units.js'
 import type { OpenedImage } from './image-flags.js'
 import { everyFewSeconds } from './pull-image.js'
-import { explainOldNode } from './reach-machine.js'
 
 /** Uploads an image to a running node, and starts it. @returns the node's answer */
 export async function startImage(
@@ -16,7 +15,7 @@ export async function startImage(
   { image, ...options }: OpenedImage,
   args: { readonly id: string; readonly [field: string]: unknown },
 ): Promise<unknown> {
-  const digest = await uploadImage(taker.caller, image).catch(explainOldNode('--image', taker))
+  const digest = await uploadImage(taker.caller, image)
   return taker.caller.call('run-image', { digest, ...options, ...args }).catch((cause: unknown) => {
     if (!isDwcpError(cause, 'ERR_OWNERSHIP_EPOCH')) throw cause
     const name = args.id

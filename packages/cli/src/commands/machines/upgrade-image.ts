@@ -10,7 +10,6 @@ import { type Output, printNotice } from '../../terminal/output.js'
 import { formatBytes, parseDuration, wholeNumber } from '../../terminal/units.js'
 import { type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { obtainImage } from './pull-image.js'
-import { explainOldNode } from './reach-machine.js'
 import { uploadImage } from './start-image.js'
 
 export interface ImageUpgradeFlags {
@@ -56,8 +55,7 @@ export async function upgradeImage(
   const env = await readEnv(flags)
   using taker = await findOrderTaker('upgrade-image', workload, flags.dir)
   using image = await obtainImage(flags.image)
-  const tooOld = explainOldNode('upgrade --image', taker)
-  const digest = await uploadImage(taker.caller, image).catch(tooOld)
+  const digest = await uploadImage(taker.caller, image)
   const health = withoutUndefined({ port: flags.healthPort, healthyMs: flags.healthyFor, deadlineMs: flags.healthDeadline })
   const args = {
     workload,
@@ -69,7 +67,7 @@ export async function upgradeImage(
     ...(words.length > 0 && { command: words }),
   }
   printNotice(`a new version of ${workload} needs a reboot, and must prove healthy; "dwcp logs ${workload} --follow" shows how that goes`)
-  const status = answerWith<WorkloadStatus>(await taker.caller.call('upgrade-image', args).catch(tooOld), 'id', 'state')
+  const status = answerWith<WorkloadStatus>(await taker.caller.call('upgrade-image', args), 'id', 'state')
   output.tell(`${workload} runs ${flags.image} now (${status.image?.id.slice(0, 12)})`, { ...status, directory: taker.directory })
 }
 

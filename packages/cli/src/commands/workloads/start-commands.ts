@@ -27,7 +27,7 @@ import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { tellOfMissingMajority } from '../group/members.js'
 import { addImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
 import { addMachineFlags, type MachineFlags, readMachineFlags } from '../machines/machine-flags.js'
-import { explainOldNode, reachForStart } from '../machines/reach-machine.js'
+import { reachForStart } from '../machines/reach-machine.js'
 import { startImage, uploadImage } from '../machines/start-image.js'
 import { BUNDLED, defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
@@ -112,7 +112,7 @@ export function addStartCommands(program: Command): void {
         { diskImage, diskImages },
         (one) => uploadImage(caller, one, true),
         (piece) => caller.call('image.upload', { ...piece }),
-      ).catch(explainOldNode('--disk-image', taker))
+      )
       const given =
         source === undefined
           ? { machine, id, useDisks, ...uploads, ...changes }

@@ -1,11 +1,11 @@
 import { isDwcpError } from '@dwcp/interface'
-import { answerWith, isUnknownOperation } from '../../connection/call.js'
+import { answerWith } from '../../connection/call.js'
 import { type DirectoryFlags, expectedIn } from '../../connection/node-flags.js'
 import { reachFleet } from '../../connection/reach-fleet.js'
 import type { ReachedNode } from '../../connection/state-directory.js'
 import { usageError } from '../../errors.js'
 import type { Output } from '../../terminal/output.js'
-import { explainOldNode, reachMachine } from '../machines/reach-machine.js'
+import { reachMachine } from '../machines/reach-machine.js'
 import { BUNDLED } from '../program-source.js'
 
 /** What `stop` and `start` answer. */
@@ -32,10 +32,7 @@ export async function startStopped(workload: string, flags: DirectoryFlags, outp
   const isBundled = Object.keys(expected).length === 0 && BUNDLED.some((name) => name === workload)
   const call = async (): Promise<unknown> => {
     using taker = await reachForName('start', workload, flags.dir)
-    return await taker.caller.call('start', { workload, ...expected }).catch((error: unknown) => {
-      if (isBundled && (isUnknownOperation(error) || isDwcpError(error, 'ERR_CORE_OLDER_NODE'))) return undefined
-      return explainOldNode('start NAME', taker)(error)
-    })
+    return await taker.caller.call('start', { workload, ...expected })
   }
   const answer = await call().catch((error: unknown) => {
     if (!isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') && !isDwcpError(error, 'ERR_CLI_NO_WORKLOAD')) throw error

@@ -12,7 +12,6 @@ import { failCheck } from '../../terminal/problems.js'
 import { createProgressDisplay } from '../../terminal/progress-display.js'
 import { formatBytes, parseDuration } from '../../terminal/units.js'
 import { confirm } from '../confirm.js'
-import { explainOldNode } from '../machines/reach-machine.js'
 import { nameOfAll, type Reached, reachForName } from './start-stopped.js'
 
 interface DeleteFlags extends DirectoryFlags {
@@ -60,7 +59,6 @@ export function addStopCommand(program: Command): void {
       display.begin(`stopping ${workload}`)
       const answer = await taker.caller
         .call('stop', { workload, timeoutMs: flags.timeout, ...expectedIn(flags) }, { signal })
-        .catch(explainOldNode('stop', taker))
         .catch((error: unknown) => {
           if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
           throw cliError('ERR_CLI_INTERRUPTED', `${workload} was asked to stop, and may still do so`, error)
@@ -88,8 +86,7 @@ export function addDeleteDisksCommand(program: Command): void {
     .action(async (workload: string, flags: DeleteFlags, { output }: Command) => {
       const { dir, on, dryRun = false, yes } = flags
       using taker = await (dir.length === 1 ? findOnlyNode(dir, 'which one to ask') : reachFleet(dir))
-      const call = (more = {}): Promise<unknown> =>
-        taker.caller.call('delete-disks', { workload, on, ...expectedIn(flags), ...more }).catch(explainOldNode('delete-disks', taker))
+      const call = (more = {}): Promise<unknown> => taker.caller.call('delete-disks', { workload, on, ...expectedIn(flags), ...more })
       await tellLosses(taker.caller, 'delete-disks', workload, on)
       const removal = { unknownCode: 'ERR_CORE_UNKNOWN_WORKLOAD', what: 'delete-disks', subject: workload, details: { on } }
       const unlessDone = (error: unknown): Promise<void> => requireDoneBefore(error, removal, (...words) => taker.caller.call(...words))

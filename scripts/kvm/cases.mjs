@@ -8,9 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { startControl } from '../../packages/control/dist/index.js'
 import { startNode } from '../../packages/dwcp/dist/index.js'
-import { inspectHost, machineDirectory, openImage } from '../../packages/dwcp/dist/internal-machines.js'
 import { countCalls } from './calls.mjs'
 import { ask, checkGuest, eventually, GUEST_PORT, readClocks, say, writeImage } from './guest.mjs'
+
+// No declarations lie beside this file, so a static import would have the type check read its bundle.
+const { inspectHost, machineDirectory, openImage } = await import(
+  new URL('../../packages/dwcp/dist/internal-machines.js', import.meta.url).href
+)
 
 const DWCP = 'packages/cli/dist/main.js'
 const ID = 'guest'

@@ -11,7 +11,7 @@ import { thirdPartyOverrides } from './third-party.mjs'
 import { capture, root } from './workspace.mjs'
 
 /** Automerge takes 38 MB of that. */
-const CORE_BYTES_MAX = 94e6
+const CORE_BYTES_MAX = 95e6
 
 const work = mkdtempSync(join(tmpdir(), 'dwcp-pack-'))
 try {

@@ -23,7 +23,9 @@ test.skipIf(RELEASED === '')(
     expect(await on('call', 'shop', 'next')).toBe('1\n')
 
     release(10)
-    await expect(on('upgrade', 'shop', source)).rejects.toThrow('too old to carry the variables and static fields of shop')
+    await expect(on('upgrade', 'shop', source)).rejects.toThrow(
+      'too old to carry the variables and static fields of shop; upgrade it first. Once shop runs on an upgraded node, you can name',
+    )
     await expect(on('apply', specs)).rejects.toThrow('too old to carry the variables and static fields of shop')
     expect(await on('call', 'shop', 'next')).toBe('2\n')
   },

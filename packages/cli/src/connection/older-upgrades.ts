@@ -8,6 +8,6 @@ export const carriesNoVariables = (caller: ControlCaller): Promise<boolean> => c
 /** Call this for a node that {@link carriesNoVariables}. @throws `ERR_CORE_OLDER_NODE` if the module is that of a class. */
 export async function refuseClass(workload: string, module: Uint8Array): Promise<void> {
   if ((await import('@dwcp/core/internal')).moduleTraits(module).source === undefined) return
-  const message = `the node is too old to carry the variables and static fields of ${workload}; upgrade it first, or name an upgraded node with --dir. Nothing was done`
+  const message = `the node is too old to carry the variables and static fields of ${workload}; upgrade it first. Once ${workload} runs on an upgraded node, you can name that one with --dir. Nothing was done`
   throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { workload } })
 }

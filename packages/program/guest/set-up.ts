@@ -1,9 +1,10 @@
 // Follows what a constructor goes on to do after it has waited. An upgrade runs the constructor again, and such a set-up would then
-// overwrite carried fields. A loop that a constructor starts is ordinary work, and is told from a set-up by coming back to the same place.
+// overwrite carried state. A loop that a constructor starts is ordinary work, and is told from a set-up by coming back to the same place.
 import { turn, waiting } from './calls.js'
 import { areAlike, contentsOf } from './contents.js'
 import { host, IS_ENTERING, PRIVATE_KEYS, RUN_JOBS } from './host.js'
-import { afterConstructor, beforeConstructor } from './upgrade/variable-watch.js'
+import { afterConstructor, beforeConstructor, beginWatch, endWatch, namedValues } from './upgrade/variable-watch.js'
+import { type Write, watchWrites } from './upgrade/variable-writes.js'
 
 /** One wait of a constructor, or of the code that follows from it. */
 export interface Step {
@@ -17,6 +18,8 @@ export interface Step {
   isWork: boolean
   /** The fields that were changed when the wait ended, with their new values. It is absent where that is not known. */
   changed?: readonly (readonly [key: string | symbol, value: unknown])[]
+  /** The same for variables and static fields. */
+  writes?: readonly Write[]
 }
 
 /** The objects of a class have one constructor, so the first steps of a program show what it does. */
@@ -78,12 +81,14 @@ export function beginStep(delayMs?: number): Step | undefined {
   return steps.at(-1)
 }
 
-/** Runs what has waited in a step, and notes which fields that changes. */
+/** Runs what has waited in a step, and notes which fields and variables that changes. */
 export function resumeStep(step: Step | undefined, run: () => void): void {
   const object = step?.made.object
   if (step === undefined || object === undefined) return run()
   // A call that waits may go on in this turn, and its changes are not the constructor's.
   const before = waiting.size === 0 && !step.isWork ? fieldsOf(object) : undefined
+  const writes = before && watchWrites(object)
+  if (!step.isWork) beginWatch()
   present = step
   try {
     run()
@@ -91,7 +96,9 @@ export function resumeStep(step: Step | undefined, run: () => void): void {
   } finally {
     present = undefined
   }
-  if (before === undefined) return
+  if (!step.isWork) endWatch()
+  if (before === undefined || writes === undefined) return
+  step.writes = writes()
   const changed = [...fieldsOf(object)].filter(([key, now]) => now[0] !== before.get(key)?.[0] || !areAlike(now, before.get(key) ?? []))
   step.changed = changed.map(([key, [value]]) => [key, value])
 }
@@ -103,6 +110,13 @@ export function fieldsOfSetUp(): string[] | undefined {
     isWork ? [] : changed.filter(([key, value]) => typeof value !== 'boolean' || Object(made.object)[key] !== value),
   )
   return [...new Set(written.map(([key]) => (typeof key === 'string' ? key : (key.description ?? ''))))]
+}
+
+/** What a set-up has written to variables and static fields, apart from such flags. */
+export function writesOfSetUp(): Write[] {
+  const all = steps.flatMap(({ isWork, writes = [] }) => (isWork ? [] : writes))
+  const now = new Map(all.length === 0 ? [] : Array.from(namedValues(), ([named, value]) => [named.join(), value]))
+  return all.filter(({ named, value }) => typeof value !== 'boolean' || now.get(named.join()) !== value)
 }
 
 function fieldsOf(object: object): Map<string | symbol, readonly unknown[]> {

@@ -1,7 +1,7 @@
 // The host of docs/reference/wasm-abi.md for one class, in the calling thread. Like a node, it gets a state back by a replay of its inputs.
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { cryptoFunction, messageOf } from '@dwcp/base'
-import { instantiateSleepers, moduleTraits } from '@dwcp/wasm/internal'
+import { findChangedVariables, instantiateSleepers, moduleTraits } from '@dwcp/wasm/internal'
 
 /** A request with the ticket under which the class holds it. */
 export interface Ticketed {
@@ -139,8 +139,11 @@ export class Engine {
     const view = (at: number, length: number): Buffer => Buffer.from(exports.memory.buffer, at >>> 0, length)
     const answer = (ticket: number, at: number, length: number): void => {
       const bytes = Buffer.from(view(at, length))
-      if (ticket < 0) this.#outcome.replies.push(bytes)
-      else this.#outcome.answers.push({ ticket, bytes })
+      if (ticket >= 0) this.#outcome.answers.push({ ticket, bytes })
+      else if (length > 1 || String(bytes) !== '?') this.#outcome.replies.push(bytes)
+      // A class that enters asks what its constructors have changed.
+      else
+        for (const order of findChangedVariables(this.module, this.module, this.memory).orders) this.#inbox.push({ ticket, bytes: order })
     }
     const hold = (): number => {
       const ticket = this.#openTicket

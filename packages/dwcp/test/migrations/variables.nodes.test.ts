@@ -137,6 +137,106 @@ describe.each([false, true])('what a constructor changes, with sleeps = %s', asy
   })
 })
 
+describe.each([false, true])('what a constructor changes after a wait, with sleeps = %s', async (sleeps) => {
+  const top = `import { isUpgrading } from '@dwcp/program'; import { z } from 'zod/v3'
+    let stock = 0, shelf, isReady = false, hits = 0; const Row = z.object({ n: z.number() }), all = new Set(), word = /a/g`
+  const STEPS = { sell: 'stock--; shelf.n--; Shop.#left--', hit: 'hits++', look: 'return [stock, shelf?.n, Shop.#left]' }
+  const version = (members: string, code: string) =>
+    build(top, `static sleeps = ${sleeps}; static #left = 0; ${members}; constructor() { all.add(this); ${code} }`, STEPS)
+  const fill = '() => { stock = shelf.n = Shop.#left = 2 }'
+  const [timed, fetching, asking, lenient, harmless] = await Promise.all([
+    version('', `shelf = { n: 0 }; setTimeout(${fill}, 0)`),
+    version('', `shelf = { n: 0 }; fetch('https://a.example').then(${fill})`),
+    version('', `if (!isUpgrading()) setTimeout(${fill}, 0)`),
+    version(`static startsOver = ['stock', 'shelf', 'Shop.#left']`, `shelf = { n: 0 }; setTimeout(${fill}, 0)`),
+    version(`static transient = ['row']`, `setTimeout(() => { this.row = Row.parse({ n: 1 }); word.test('a'); isReady = true }, 0)`),
+  ])
+  const settled = async (module: Uint8Array, ...steps: string[]) => {
+    const program = await after(module, 'look')
+    await program.advance(10)
+    for (const step of steps) await program.main.run(step)
+    return program
+  }
+
+  test.each([
+    ['a timer', 1, timed],
+    ['a timer', 2, timed],
+    ['an effect', 2, fetching],
+  ])('is refused after %s and %i sales until the constructor asks', async (_, sales, module) => {
+    const program = await settled(module, ...Array(sales).fill('sell'))
+    await expect(program.upgrade(module)).rejects.toThrow('may set stock, shelf, Shop.#left after it has waited')
+    await program.upgrade(asking)
+    await program.advance(10)
+    expect(await program.main.run('look')).toEqual(Array(3).fill(2 - sales))
+  })
+
+  test('is not refused if it may start over, or is no data', async () => {
+    expect((await (await settled(timed, 'sell')).upgrade(lenient)).transient).toContain('stock')
+    expect((await (await settled(harmless, 'hit')).upgrade(harmless)).kept).toContain('hits')
+  })
+})
+
+describe.each([false, true])('what a constructor changes unwatched, with sleeps = %s', async (sleeps) => {
+  const top = `import { isUpgrading } from '@dwcp/program'; import { createStore } from './more/index.ts'
+    export let later = 0; const seats = Array.from({ length: 200 }, () => ({ free: 0 })), store = createStore(0)
+    const till = (() => { let coins = 0; return { set(n) { coins = n }, get: () => coins } })()`
+  const fill = 'seats[150].free = 2; till.set(2); store.set(2)'
+  const STEPS = {
+    sell: 'seats[150].free = 0; till.set(0); store.set(0)',
+    look: 'return [seats[150].free, till.get(), store.get(), later]',
+  }
+  const version = (code: string, more = '') => build(`${top}; ${more}`, `static sleeps = ${sleeps}; constructor() { ${code} }`, STEPS)
+  const [first, asking] = await Promise.all([
+    version(fill),
+    version(`if (!isUpgrading()) { ${fill} } later = 7; next()`, 'const next = ((id) => () => ++id)(0)'),
+  ])
+
+  test('is refused if calls may have undone it, but not if it is watched or new', async () => {
+    const program = await after(first, 'sell')
+    await expect(program.upgrade(first)).rejects.toThrow('the constructor changes coins, seats, store, and the upgrade cannot tell')
+    await program.upgrade(asking)
+    expect(await program.main.run('look')).toEqual([0, 0, 0, 7])
+  })
+})
+
+test('what a later constructor than the first hundred has changed is carried, or refused if calls have undone it', async () => {
+  const module = await build('const free = {}; let made = 0', 'constructor(name) { free[name] = true; made++; this.name = name }', {
+    take: 'delete free[this.name]',
+    look: 'return [Object.keys(free).length, made]',
+  })
+  const program = await after(module, 'look')
+  for (let n = 1; n < 120; n++) await program.object(`seat${n}`).run('look')
+  await program.upgrade(module)
+  expect(await program.main.run('look')).toEqual([120, 120])
+  await program.object('seat110').run('take')
+  await expect(program.upgrade(module)).rejects.toThrow('the constructor changes free, and the upgrade cannot tell')
+})
+
+test('a property keeps the attributes that a call has given it', async () => {
+  const module = await build(`const user = { name: 'ann', pin: 1, id: 2 }, users = [{ pin: 1 }], list = []`, '', {
+    hide: `Object.defineProperties(user, { hash: { value: 'secret' }, pin: { enumerable: false }, id: { writable: false } })
+      Object.defineProperty(users[0], 'pin', { enumerable: false })`,
+    list: `Object.defineProperty(list, 'hash', { value: 'secret' })`,
+    look: `return [JSON.stringify([user, users]), Object.getOwnPropertyDescriptor(user, 'hash'), Reflect.set(user, 'id', 3), user.pin]`,
+  })
+  const program = await after(module, 'hide')
+  const hash = { value: 'secret', enumerable: false, writable: false, configurable: false }
+  for (const _ of [1, 2]) {
+    await program.upgrade(module)
+    expect(await program.main.run('look')).toEqual(['[{"name":"ann","id":2},[{}]]', hash, false, 1])
+  }
+  await program.main.run('list')
+  await expect(program.upgrade(module)).rejects.toThrow('it would lose what has changed in list')
+})
+
+test('a shared heap begins to sleep although a date of a library has filled its cache', async () => {
+  const version = (members: string): Promise<Uint8Array> =>
+    build(`import { DateTime } from 'luxon'; const OPEN = DateTime.utc(2026)`, members, { look: 'return OPEN.weekNumber' })
+  const program = await after(await version(''), 'look')
+  await program.upgrade(await version('static sleeps = true'))
+  expect(await program.main.run('look')).toBe(1)
+})
+
 describe('state beside the values of properties', async () => {
   const top = (price: number): string => `import { z } from 'zod'; import { z as z3 } from 'zod/v3'; import * as mini from 'zod/mini'
     const lru = { a: 1, b: 2, c: 3 }, rules = { n: 0, rate: ${price} }, table = [{ price: ${price}, sold: 0 }], log = ['begun']

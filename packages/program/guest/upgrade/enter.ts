@@ -37,8 +37,8 @@ import { nextPart } from './parts.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
 import { countByMethod, noted, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
-import { expectVariables, takeVariables } from './variables-in.js'
-import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takePositions, takeSchedules } from './work.js'
+import { checkRefills, checkVariablesOfSetUp, expectVariables, takeVariables } from './variables-in.js'
+import { checkSchedules, checkSetUp, endWork, isSettingUp, obstaclesOf, takeEffects, takePositions, takeSchedules } from './work.js'
 
 /** What the former program's `leave` wrote, as objects of this one. */
 interface State {
@@ -68,7 +68,7 @@ const NO_SHAPE: Shape = ['Object', '', []]
 
 /** Takes over what the former program's `leave` wrote, and replies with the report. */
 export function enter(): void {
-  const { changes, envChange, header, tokens } = firstParts()
+  const { changes, envChange, header, tokens, unwatched } = firstParts()
   if (header.version > VERSION) throw new Error('the former program was built by a newer DWCP than this one; build with that version')
   expectVariables(header, changes)
   if (!home.isOwn) takeEnv(header.env, envChange)
@@ -77,7 +77,7 @@ export function enter(): void {
   if (envStatus.isUsed || home.isOwn) objectNamed(home.name)
   Feed.firstPosition = header.work?.firstPosition ?? 0
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
-  const { formers, values, schedules, sessions, variables, timerFields, hasChanged } = readState(header, tokens)
+  const { formers, values, schedules, sessions, variables, timerFields, hasChanged } = readState(header, tokens, unwatched)
   takeSchedules(schedules, header)
   takePositions(header)
   if (sessions !== undefined) takeSessions(sessions)
@@ -103,7 +103,10 @@ export function enter(): void {
   if (hasLost())
     refuseLost([...objects, ...ofVariables, ...ofSessions, ...schedules.map(({ target }) => [schedule, Object(target)] as const)])
   checkSchedules()
-  checkSetUp(header, hasChanged)
+  if (isSettingUp()) {
+    checkVariablesOfSetUp(header)
+    checkSetUp(header, hasChanged)
+  }
   for (const name of header.startedOver ?? []) noted.transient.add(name)
   const report: UpgradeReport = {
     objects: header.objects,
@@ -128,7 +131,7 @@ export function firstParts(): FirstPart & { readonly header: Header; readonly to
 
 /** The engine is slow, so the loops here are plain. */
 // oxlint-disable-next-line typescript/no-explicit-any -- The tokens are what `leave` wrote, and checking each would double the time.
-function readState(header: Header, tokens: any[]): State {
+function readState(header: Header, tokens: any[], unwatched: FirstPart['unwatched']): State {
   let at = 1
   const shapes: Shape[] = []
   const plans: Plan[] = []
@@ -196,6 +199,7 @@ function readState(header: Header, tokens: any[]): State {
     if (takesOver) formers.set(name, former)
     add(former, plan, object)
   }
+  checkRefills(header, unwatched)
   // Nothing says to which object the instances belong that are constructed from here on.
   runAs(undefined)
   const schedules: readonly Schedule[] = header.hasSchedules ? Object(read()) : []

@@ -17,7 +17,7 @@ import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
 import type { Constant } from './constants.js'
 import type { Origin } from './origins.js'
-import type { Change, Place, ToldChange } from './variable-paths.js'
+import type { Change, Path, Place, ToldChange } from './variable-paths.js'
 
 export const VERSION = 5
 
@@ -95,6 +95,10 @@ export interface Header {
   readonly variables?: readonly Change[] | undefined
   /** The changed variables that are left out, since the class lists them in `startsOver`. */
   readonly startedOver?: readonly string[]
+  /** The lasting names of the variables that a constructor may have changed unseen. It is absent if the node has not compared the heap. */
+  readonly unwatched?: readonly string[] | undefined
+  /** The variables that a constructor has written after a wait, or may have. */
+  readonly variablesOfSetUp?: readonly (readonly [Path, isSure: boolean])[] | undefined
   /** Whether the last part goes on with the views of all instances of libraries. Programs of 3.3.0 and before neither write nor read those. */
   readonly hasViews?: boolean
   /** The packages that the class names in its list of that name. */
@@ -108,6 +112,8 @@ export interface FirstPart {
   readonly envChange?: EnvChange
   /** The variables that have changed since the build. A former program that can write them gets this part itself, as an order. */
   readonly changes?: readonly ToldChange[]
+  /** The names of those that only the node can see, whether they have changed or not. */
+  readonly unwatched?: readonly string[]
   /** The libraries whose values the next class does not compare. */
   readonly accepted?: readonly string[]
 }

@@ -59,7 +59,7 @@ const LISTED_ITEMS = 250_000
 /** Writes the fields of all objects for the next program. The engine is slow, so the loops here are plain. */
 export function leave(): void {
   const orders = readOrders()
-  const variables = leaveVariables(orders.changes)
+  const variables = leaveVariables(orders)
   const families = new Map<unknown, Layouts>()
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
@@ -237,6 +237,7 @@ export function leave(): void {
     hasSessions,
     ...(hasValues && { variables: variables.changes }),
     ...(variables.startedOver.length > 0 && { startedOver: variables.startedOver }),
+    ...variables.ofConstructors,
     hasViews: true,
     ...(acceptedChanges.length > 0 && { acceptedChanges }),
     work,

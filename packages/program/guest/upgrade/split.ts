@@ -94,7 +94,8 @@ function claim(owners: Map<Vertex, string>, vertex: Vertex, name: string): void 
   else if (vertex.form !== 'Env' && vertex.form !== 'StandIn' && vertex.form !== FUNCTION) tellShard(['shared', other, name])
 }
 
-function ownHeader({ env: _env, variables: _variables, work, ...header }: Header, timerIds: readonly number[]): Header {
+function ownHeader(shared: Header, timerIds: readonly number[]): Header {
+  const { env: _env, variables: _variables, unwatched: _unwatched, variablesOfSetUp: _ofSetUp, work, ...header } = shared
   const signatures = work?.signaturesOfConstructors ?? []
   const ended = { timerIds, timers: [], calls: [], effects: [] }
   const ownWork = work && { ...work, ...ended, signaturesOfConstructors: signatures.length > MAX_SIGNATURES ? [] : signatures }

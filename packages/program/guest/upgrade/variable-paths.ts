@@ -3,7 +3,7 @@ import { host, type ModuleVariable, PRIVATE_KEYS } from '../host.js'
 import { classes, type Fields } from '../objects.js'
 
 /** docs/wire/programs.md says what each means. */
-type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'lock' | 'hidden'
+type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'define' | 'lock' | 'hidden'
 
 /** As the node tells it. The root is an index of {@link moduleVariables}, -1 for the default export, or the name of any other variable. */
 export type ToldChange = readonly [How, root: number | string, ...keys: string[]]
@@ -30,6 +30,16 @@ export function pathOf(root: ToldChange[1], keys: readonly string[] = []): Path 
   return [name, place, variablesByName.get(name)?.length === 1, ...keys]
 }
 
+/** This program's root for a path of the former. */
+export function rootOf(path: Path): number | undefined {
+  if (path[1] === '') return -1
+  const index = moduleVariables.indexOf(Object(variableFor(path)))
+  return index < 0 ? undefined : index
+}
+
+/** As {@link nameOf}, but the same in the next program if that has renamed the class. */
+export const lastingNameOf = (path: Path): string => (path[1] === '' ? ['default', ...keysOf(path).slice(0, 1)].join('.') : nameOf(path))
+
 /** Whether `static startsOver` names it, or what it is a part of. */
 export function startsOver(path: Path, listed: readonly string[]): boolean {
   return listed.some((name) => `${labelOf(path)}.`.startsWith(`${name}.`))
@@ -38,7 +48,7 @@ export function startsOver(path: Path, listed: readonly string[]): boolean {
 /** Reads and writes what a path leads to. It is undefined if this program has no such holder. */
 export function slotAt(
   path: Path,
-): { readonly exists: boolean; get(): unknown; set(value: unknown): boolean; delete(): boolean } | undefined {
+): { readonly exists: boolean; readonly holder?: object; get(): unknown; set(value: unknown): boolean; delete(): boolean } | undefined {
   const keys = keysOf(path)
   const variable = variableFor(path)
   if (variable === undefined) return undefined
@@ -53,6 +63,7 @@ export function slotAt(
   const isOwn = typeof key === 'symbol' || Object.hasOwn(object, key)
   return {
     exists: typeof key === 'symbol' || key in object,
+    holder: object,
     get: () => object[key],
     set: (value) =>
       isOwn

@@ -1,9 +1,12 @@
 // Remembers two things that a node cannot see when it compares a heap with its build: which variables the constructors have changed, since
 // calls may have undone that, and which items the top level had put into a collection.
-import { isObject } from '../contents.js'
+import { isObject, partsOf } from '../contents.js'
 import { host, KEY_COUNT, type ModuleVariable, PRIVATE_KEYS } from '../host.js'
 
 type Fields = Record<string | symbol, unknown>
+
+/** A variable or a static field. The root is an index of the variables, or -1 for the default export. */
+export type Named = readonly [root: number, ...key: string[]]
 
 /** One value that a constructor may change. */
 interface Watch {
@@ -33,6 +36,9 @@ const changedByConstructors = new Map<object | null, Set<string>>()
 /** A digest of each collection as the top level has left it. */
 export const firstDigests: Map<unknown, number> = new Map()
 const watches: Watch[] = []
+/** What the build had, each with whether all that it held is watched. */
+const inBuild: (readonly [Named, isWatched: boolean])[] = []
+let roots: (readonly [root: number, read: () => unknown, isGlobal: boolean])[] = []
 let constructors = 0
 let digested = 0
 
@@ -53,25 +59,56 @@ export function watchVariables(variables: readonly ModuleVariable[], Main: unkno
       )
   })
   const limit = watches.length + MAX_WATCHES
+  const covered = new Set<unknown>()
   for (const value of reached) {
     if (!isWatchable(value)) continue
     const isCollection = Array.isArray(value) || value instanceof Map || value instanceof Set
     try {
       if (isCollection && digested < MAX_DIGESTED - MAX_IN_DIGEST) firstDigests.set(value, digestOf(value))
-      if (watches.length < limit) for (const [keys, read] of valuesOf(value).slice(0, MAX_WATCHES_OF_OBJECT)) watch(value, keys, read)
+      if (watches.length >= limit) continue
+      const values = valuesOf(value)
+      for (const [keys, read] of values.slice(0, MAX_WATCHES_OF_OBJECT)) watch(value, keys, read)
+      if (values.length < MAX_WATCHES_OF_OBJECT && holdsNoMore(value, values.length)) covered.add(value)
     } catch {
       // It only claims to be a collection or a date.
     }
   }
+  roots = variables.flatMap((one, index) => (one.get() === Main ? [] : [[index, () => one.get(), one.place === 'global'] as const]))
+  roots.push([-1, () => Main, false])
+  for (const [named, value, holder] of namedValues())
+    inBuild.push([named, (holder === undefined || covered.has(holder)) && liesWithin(value, covered)])
 }
 
+/** The variables and static fields as they are now. A global or a function of the user's comes before its properties. */
+export function* namedValues(): Generator<readonly [Named, value: unknown, holder?: object]> {
+  for (const [root, read, isGlobal] of roots) {
+    const value = read()
+    // A function stands for a global, whose properties count one by one.
+    yield [[root], isGlobal ? Object : value]
+    if (!(isGlobal || typeof value === 'function') || !isWatchable(value)) continue
+    const hidden = host(PRIVATE_KEYS, value).filter(({ description }) => description?.startsWith('#'))
+    for (const key of hidden) yield [[root, String(key.description)], value[key], value]
+    for (const key of Object.keys(value)) yield [[root, key], Reflect.getOwnPropertyDescriptor(value, key)?.value, value]
+  }
+}
+
+/** The variables and static fields that a constructor may have changed without being seen. */
+export const unwatched = (): Named[] =>
+  inBuild.flatMap(([named, isWatched]) => (isWatched && constructors <= MAX_CONSTRUCTORS ? [] : [named]))
+
 export function beforeConstructor(): void {
-  if (constructors < MAX_CONSTRUCTORS) for (let i = 0, one = watches[0]; one !== undefined; one = watches[++i]) one.last = one.read()
+  if (constructors < MAX_CONSTRUCTORS) beginWatch()
 }
 
 export function afterConstructor(): void {
-  if (constructors >= MAX_CONSTRUCTORS) return
-  constructors++
+  if (constructors++ < MAX_CONSTRUCTORS) endWatch()
+}
+
+export function beginWatch(): void {
+  for (let i = 0, one = watches[0]; one !== undefined; one = watches[++i]) one.last = one.read()
+}
+
+export function endWatch(): void {
   for (let i = 0, one = watches[0]; one !== undefined; one = watches[++i]) {
     if (Object.is(one.last, one.read())) continue
     const keys = changedByConstructors.get(one.holder) ?? new Set()
@@ -80,8 +117,26 @@ export function afterConstructor(): void {
   }
 }
 
+/** Whether an object has nothing but the values that {@link valuesOf} has listed. An instance may have some in a `WeakMap`. */
+function holdsNoMore(object: object, listed: number): boolean {
+  const prototype = Reflect.getPrototypeOf(object)
+  const keys = host(KEY_COUNT, object)
+  if (typeof object === 'function') return keys <= MAX_KEYS
+  if (prototype === Object.prototype || prototype === null) return keys === listed - 1
+  return [Array, Map, Set, Date].some((Kind) => Kind.prototype === prototype) && keys === Number(Array.isArray(object))
+}
+
+function liesWithin(value: unknown, objects: ReadonlySet<unknown>): boolean {
+  const reached = new Set([value])
+  for (const one of reached) {
+    if (typeof one === 'function' || (isObject(one) && !objects.has(one))) return false
+    if (isObject(one)) for (const part of partsOf(one)) reached.add(part)
+  }
+  return true
+}
+
 /** A proxy would run code, a schema holds no data, and a function has some only as the static fields of the user's class. */
-function isWatchable(value: unknown): value is Fields {
+export function isWatchable(value: unknown): value is Fields {
   if (!(isObject(value) || typeof value === 'function') || host(KEY_COUNT, value) < 0) return false
   return isObject(value) ? !Object.hasOwn(value, '_zod') : Reflect.get(Function.prototype, 'fileName', value) === 'program.js'
 }

@@ -1,31 +1,37 @@
 // Gives the variables and static fields of the new program what had changed in those of the former, or refuses and names them.
 import { isObject } from '../contents.js'
 import { home } from '../home.js'
+import { ANSWER, host } from '../host.js'
 import { classes, type Fields } from '../objects.js'
 import { timers } from '../timers.js'
 import { contentsAsText } from './constants.js'
 import { endedTimers, kindOf } from './fields.js'
-import type { Header } from './format.js'
+import type { FirstPart, Header } from './format.js'
 import { Lost } from './lost.js'
+import { nextPart } from './parts.js'
 import { noted } from './report.js'
 import { carryItems } from './take-over.js'
 import {
   type Change,
   holdersOf,
   labelOf,
+  lastingNameOf,
   nameOf,
   type Path,
   type Place,
   pathOf,
+  rootOf,
   slotAt,
   startsOver,
   type ToldChange,
 } from './variable-paths.js'
 import { firstDigests } from './variable-watch.js'
 import { shownBy } from './views.js'
-import { staticList } from './work.js'
+import { ASK_FIRST, staticList } from './work.js'
 
 const MOST_NAMED = 20
+/** A property gets its attributes when it has its value, and an object is frozen when it has got its changes. */
+const LAST: readonly Change[0][] = ['define', 'lock']
 
 /** The objects of this program that get carried parts. */
 const holders = new Set<unknown>()
@@ -57,9 +63,63 @@ export function expectVariables({ variables = [], startedOver = [] }: Header, to
     lost.filter(([how]) => how === 'hidden'),
     'no upgrade can reach that, since a closure, a function of a library, a proxy or a symbol hides it; keep your data in a field or a plain variable, and',
   )
-  if (!home.isOwn && Reflect.get(classes.get('default') ?? {}, 'sleeps') === true)
-    refuse(lost, 'objects that sleep share no variables; first upgrade to a class that keeps it in a field, or')
+  if (beginsToSleep())
+    refuse(
+      lost.filter(([how]) => how !== 'cached'),
+      'objects that sleep share no variables; first upgrade to a class that keeps it in a field, or',
+    )
   for (const change of lost) for (const [holder] of holdersOf(change)) holders.add(holder)
+}
+
+const beginsToSleep = (): boolean => !home.isOwn && Reflect.get(classes.get('default') ?? {}, 'sleeps') === true
+
+/**
+ * Refuses what the constructors have changed, if the former ones may have done so too and calls have undone it. Call this when they have
+ * run. The node then compares this heap with its build.
+ *
+ * @param told - The unwatched variables of a former program that 3.4.0 or an older version has built.
+ */
+export function checkRefills({ variables = [], startedOver = [], unwatched }: Header, told: readonly string[] | undefined): void {
+  const doubted = new Set(unwatched ?? told)
+  if (doubted.size === 0 || beginsToSleep()) return
+  host(ANSWER, -1, '?')
+  const { changes = [] }: FirstPart = Object(nextPart()[0])
+  const isOfValue = (how: Change[0]): boolean => how !== 'cached' && !LAST.includes(how)
+  const carried = new Set(
+    variables.flatMap(([how, path]) => (isOfValue(how) && how !== 'hidden' ? JSON.stringify([rootOf(path), ...path.slice(3)]) : [])),
+  )
+  const listed = [...staticList('startsOver'), ...startedOver]
+  const refilled = changes.flatMap(([how, ...place]): Change[] => {
+    if (!isOfValue(how) || place.some((_, at) => carried.has(JSON.stringify(place.slice(0, at + 1))))) return []
+    const [root, ...keys] = place
+    const path = pathOf(root, keys)
+    // No build has the name of a property that a constructor adds, and that of a prototype is not listed.
+    const isOfHolder = (how === 'add' && keys.length === 1) || keys[0] === 'prototype'
+    const name = typeof root === 'string' ? root : lastingNameOf(isOfHolder ? pathOf(root) : path)
+    return doubted.has(name) && !startsOver(path, listed) ? [[how, path]] : []
+  })
+  const paths = refilled.map(([, path]) => path)
+  if (paths.length === 0) return
+  const what = `the constructor changes ${namesOf(paths).join(', ')}, and the upgrade cannot tell whether calls have undone that before`
+  throw new Error(`${what}; ${ASK_FIRST}, or ${remedyFor(paths)}`)
+}
+
+/** Refuses the variables that a set-up would overwrite. Call this when they have been taken. */
+export function checkVariablesOfSetUp({ variables = [], variablesOfSetUp = [], startedOver = [] }: Header): void {
+  const listed = staticList('startsOver')
+  const spared = new Set([
+    ...noted.transient,
+    ...startedOver,
+    ...variables.flatMap(([how, path]) => (how === 'cached' ? nameOf(path) : [])),
+  ])
+  const paths = variablesOfSetUp.flatMap(([path, isSure]) => {
+    if (startsOver(path, listed) || slotAt(path) === undefined) return []
+    // One that is as in the build again is not carried, and has to stay so all the same.
+    return noted.kept.has(nameOf(path)) || (isSure && !spared.has(nameOf(path))) ? [path] : []
+  })
+  if (paths.length === 0) return
+  const what = `the constructor may set ${namesOf(paths).join(', ')} after it has waited, and would overwrite what the upgrade carries`
+  throw new Error(`${what}; ${ASK_FIRST}, or ${remedyFor(paths)}`)
 }
 
 /** This program's object for one that the former top level had made. A field keeps a copy of one that the new code has changed. */
@@ -75,8 +135,7 @@ export function takeVariables(
 ): (readonly [{ readonly what: string; readonly remedy: string; readonly isVariable: true }, Fields])[] {
   const listed = staticList('startsOver')
   const taken = variables.flatMap((change, at) => (startsOver(change[1], listed) ? [] : [[change, values[at]] as const]))
-  // An object is frozen when it has got its changes.
-  taken.sort(([[one]], [[other]]) => Number(one === 'lock') - Number(other === 'lock'))
+  taken.sort(([[one]], [[other]]) => LAST.indexOf(one) - LAST.indexOf(other))
   refuse(
     taken.flatMap(([change, value]) => (value instanceof Lost || put(change, value) ? [] : [change])),
     'the new code lacks it, has frozen it, or begins it in a way that its contents do not fit; keep it as it was, and export it if no code uses it, or',
@@ -98,6 +157,10 @@ function put([how, path, digest]: Change, value: unknown): boolean {
     return true
   }
   if (slot === undefined || (how !== 'add' && !slot.exists)) return false
+  if (how === 'define') {
+    const key = String(path.at(-1))
+    return slot.holder !== undefined && Object.hasOwn(slot.holder, key) && Reflect.defineProperty(slot.holder, key, Object(value))
+  }
   const fresh = slot.get()
   // It holds nothing new if it shows what the new code has made.
   if (how === 'cached') return shownBy(fresh) === shownBy(value)

@@ -1,13 +1,16 @@
 // The variables and static fields that a program leaves. Its node compares the heap with the build, and tells it which have changed.
 import { partsOf } from '../contents.js'
 import { host, KEY_COUNT, type ModuleVariable } from '../host.js'
+import { writesOfSetUp } from '../set-up.js'
 import { contentsAsText } from './constants.js'
+import type { FirstPart, Header } from './format.js'
 import { sourceOf } from './origins.js'
 import {
   type Change,
   holdersOf,
   isHolder,
   labelOf,
+  lastingNameOf,
   moduleVariables,
   nameOf,
   type Path,
@@ -15,10 +18,9 @@ import {
   pathOf,
   slotAt,
   startsOver,
-  type ToldChange,
   variablesByName,
 } from './variable-paths.js'
-import { firstDigests } from './variable-watch.js'
+import { firstDigests, unwatched } from './variable-watch.js'
 import { staticList } from './work.js'
 
 interface Left {
@@ -28,6 +30,7 @@ interface Left {
   readonly startedOver: readonly string[]
   /** For the objects that the top level has made. */
   readonly places: ReadonlyMap<unknown, () => Place | undefined>
+  readonly ofConstructors?: Pick<Header, 'unwatched' | 'variablesOfSetUp'>
 }
 
 /** So many of the objects that the top level has made keep their identity, the nearest to a variable first. */
@@ -48,8 +51,8 @@ export function meetVariables(all: readonly ModuleVariable[]): void {
     if (object instanceof Headers || object instanceof URL || object instanceof URLSearchParams) opaque.push([object, path, textOf(object)])
 }
 
-/** @param told - Is undefined on a node of 3.4.0, which does not look. */
-export function leaveVariables(told: readonly ToldChange[] | undefined): Left {
+export function leaveVariables({ changes: told, unwatched: hidden = [] }: FirstPart): Left {
+  // A node of 3.4.0 does not look.
   if (told === undefined) return { changes: [], values: [], startedOver: [], places: new Map() }
   const all = told.map(([how, root, ...keys]): Change => {
     const path = pathOf(root, keys)
@@ -69,12 +72,27 @@ export function leaveVariables(told: readonly ToldChange[] | undefined): Left {
     const [how, path] = change
     if (how === 'hidden') return undefined
     for (const [holder, first] of holdersOf(change)) places.set(holder, () => [first, null])
+    if (how === 'define') return attributesAt(path)
     const value = how === 'delete' ? undefined : slotAt(path)?.get()
     if (how === 'lock') return Object.isFrozen(value) ? 'freeze' : Object.isSealed(value) ? 'seal' : 'preventExtensions'
     return how === 'fill' ? copyOf(Object(value)) : value
   })
   const startedOver = [...new Set(all.flatMap(([, path]) => (startsOver(path, listed) ? nameOf(path) : [])))]
-  return { changes, values, startedOver, places }
+  const unseen = unwatched().map(([root, ...key]) => pathOf(root, key))
+  const writes = writesOfSetUp().map(({ named: [root, ...key], isSure }) => [pathOf(root, key), isSure] as const)
+  const ofConstructors = {
+    unwatched: [
+      ...unseen.filter((path) => !startsOver(path, listed)).map(lastingNameOf),
+      ...hidden.filter((name) => !listed.includes(name)),
+    ],
+    variablesOfSetUp: writes.filter(([path]) => !startsOver(path, listed)),
+  }
+  return { changes, values, startedOver, places, ofConstructors }
+}
+
+function attributesAt(path: Path): PropertyDescriptor {
+  const found = Reflect.getOwnPropertyDescriptor(slotAt(path)?.holder ?? {}, String(path.at(-1))) ?? {}
+  return Object.fromEntries(Object.entries(found).filter(([key]) => key === 'enumerable' || key === 'writable' || key === 'configurable'))
 }
 
 /** The collection itself stands for the next program's own, so its items travel in a copy. */
@@ -85,7 +103,7 @@ function copyOf(collection: object): object {
 
 /** Finds objects by the variables and properties that have not changed. It calls no getter and no trap. */
 function madeAtTopLevel(changes: readonly Change[]): Map<object, Path> {
-  const changed = new Set(changes.flatMap(([how, path]) => (how === 'lock' ? [] : `${path[1]} ${labelOf(path)}`)))
+  const changed = new Set(changes.flatMap(([how, path]) => (how === 'lock' || how === 'define' ? [] : `${path[1]} ${labelOf(path)}`)))
   const found = new Map<object, Path>()
   const reach = (value: unknown, pathTo: () => Path): void => {
     if (!isHolder(value) || found.size >= MAX_PLACES || found.has(value) || host(KEY_COUNT, value) < 0) return

@@ -22,6 +22,8 @@ import type { Header, Work } from './format.js'
 import { migrations } from './migration-list.js'
 import { countByMethod, noted } from './report.js'
 
+export const ASK_FIRST = "import isUpgrading from '@dwcp/core/program', and begin that only `if (!isUpgrading())`"
+
 const methodOf = (call: Held | undefined): string => call?.method ?? 'constructor'
 
 /** Describes the work of the program that leaves. */
@@ -94,24 +96,30 @@ export function checkSchedules(): void {
   throw new Error(`the new code lacks methods that are scheduled: ${names}; keep them until those schedules have run or been cancelled`)
 }
 
+/** Whether a constructor still waits for something, and has not asked whether this is an upgrade. */
+export const isSettingUp = (): boolean => !constructing.hasAsked && constructing.effects + constructing.shortTimers > 0
+
 /**
- * Fails if the new constructor waits for something, and what it does then would overwrite carried fields.
+ * Fails if what the new constructor does after its wait would overwrite carried fields.
  *
  * @param hasChanged - Whether a carried field differs from what the constructor gave it.
  */
-export function checkSetUp({ work }: Header, hasChanged: () => boolean): void {
-  const { effects, shortTimers, hasAsked } = constructing
-  if (hasAsked || effects + shortTimers === 0) return
-  const remedy = `import isUpgrading from '@dwcp/core/program', and begin that only \`if (!isUpgrading())\``
+export function checkSetUp({ variables = [], work }: Header, hasChanged: () => boolean): void {
   const written = work?.fieldsOfSetUp?.filter((name) => noted.kept.has(name) || noted.changed.has(name))
   if (written !== undefined && written.length > 0) {
     const what = `the constructor sets ${written.join(', ')} after it has waited, and would overwrite what the upgrade carries`
-    throw new Error(`${what}; ${remedy}, or list the fields in \`static transient\``)
+    throw new Error(`${what}; ${ASK_FIRST}, or list the fields in \`static transient\``)
   }
-  if (effects === 0) return
-  // Nobody has seen where this result goes, and the class has no other place for it than the carried fields.
-  if (written === undefined && noted.added.size + noted.transient.size === 0 && hasChanged())
-    throw new Error(`the constructor begins an effect, whose result could overwrite ${[...noted.kept].slice(0, 20).join(', ')}; ${remedy}`)
+  if (constructing.effects === 0) return
+  // Nobody has seen where this result goes, and the class has no other place for it than what is carried.
+  if (
+    written === undefined &&
+    noted.added.size + noted.transient.size === 0 &&
+    (variables.some(([how]) => how !== 'cached') || hasChanged())
+  )
+    throw new Error(
+      `the constructor begins an effect, whose result could overwrite ${[...noted.kept].slice(0, 20).join(', ')}; ${ASK_FIRST}`,
+    )
   noted.warnings.add(`the constructor has begun its effects again, with new idempotency keys; isUpgrading() lets it leave them out`)
 }
 

@@ -21,10 +21,18 @@ export interface VariableNews {
   readonly parts: readonly Uint8Array[]
 }
 
+interface Build {
+  readonly heap: EngineHeap
+  readonly code: UserCode
+  readonly roots: readonly Root[]
+  readonly unwatched: readonly string[]
+}
+
+const QUESTION = '?'.charCodeAt(0)
 const MAX_MEMORY_BYTES = 2 ** 31
 const NO_NEWS: VariableNews = { orders: [], parts: [] }
 
-const builds = new WeakMap<ArrayBuffer, { readonly heap: EngineHeap; readonly code: UserCode; readonly roots: readonly Root[] }>()
+const builds = new WeakMap<ArrayBuffer, Build>()
 
 /** Is undefined if 3.4.0 or an older version has built both modules. */
 export function surveyFor(former: Uint8Array, next: Uint8Array): Survey | undefined {
@@ -45,12 +53,20 @@ export function newsOf(survey: Survey | undefined, snapshot: () => ArrayBuffer, 
   const build = buildOf(snapshot, survey.isCarried)
   if (build === undefined) return NO_NEWS
   const changes = new HeapComparison(build.code, build.heap, new EngineHeap(blocksOf(memory))).changesOf(build.roots)
-  const news = [Buffer.from(`J${JSON.stringify([{ changes, accepted: survey.accepted }])}`)]
+  const news = [Buffer.from(`J${JSON.stringify([{ changes, unwatched: build.unwatched, accepted: survey.accepted }])}`)]
   return survey.isCarried ? { orders: news, parts: [] } : { orders: [], parts: news }
 }
 
+/** Whether a reply during `enter` asks what the constructors have changed. */
+export const asksForChanges = (reply: Uint8Array): boolean => reply.length === 1 && reply[0] === QUESTION
+
+/** The parts that a program receives next if it {@link asksForChanges}. */
+export const changesSoFar = (snapshot: () => ArrayBuffer, memory: ArrayBuffer): readonly Uint8Array[] =>
+  newsOf({ isCarried: true, accepted: [] }, snapshot, memory).orders
+
 /**
- * Finds the variables of a class in a shared heap that have changed since its build, for a host that upgrades it to `next`.
+ * Finds the variables of a class in a shared heap that have changed since its build, for a host that upgrades it to `next`. If `enter` replies
+ * with `?`, give it the `orders` of `findChangedVariables(next, next, itsMemory)` before any other part.
  *
  * @public
  * @param memory - The memory of the running class.
@@ -62,13 +78,14 @@ export function findChangedVariables(former: Uint8Array, next: Uint8Array, memor
   return newsOf(surveyFor(former, next), () => snapshotOf(checkModule(former, MAX_MEMORY_BYTES, { skipsCode: true })), memory)
 }
 
-function buildOf(snapshot: () => ArrayBuffer, isListed: boolean): ReturnType<typeof builds.get> {
+function buildOf(snapshot: () => ArrayBuffer, isListed: boolean): Build | undefined {
   try {
     const image = snapshot()
     if (!builds.has(image)) {
       const heap = new EngineHeap(blocksOf(image))
       const code = new UserCode(heap)
-      builds.set(image, { heap, code, roots: code.roots(isListed) })
+      const roots = code.roots(isListed)
+      builds.set(image, { heap, code, roots, unwatched: code.unwatchedAmong(roots) })
     }
     return builds.get(image)
   } catch (error) {

@@ -29,6 +29,8 @@ export const CLASS = { object: 1, array: 2, closure: 13, bound: 14, firstView: 2
 /** Where the parts of an object lie. `data` depends on its class. */
 export const OBJECT = { references: -4, flags: 8, shape: 12, values: 16, weakUses: 20, data: 24, items: 28, count: 32 } as const
 export const VALUE_BYTES = 8
+/** The attributes of a property. An assignment adds one that has all. */
+export const ATTRIBUTE = { configurable: 1, writable: 2, enumerable: 4, all: 7 } as const
 
 const BLOCK_BITS = Math.log2(BLOCK_BYTES)
 const FLOAT_TAG_OFFSET = 0x7ff8000a
@@ -53,6 +55,7 @@ const VARIABLE_VALUE = 12
 const EXTENSIBLE = 2
 /** The upper bits of a property's flags are 1 if it has accessors, and more if it is made at its first use. */
 const FIRST_SPECIAL_FLAG = 2 ** 30
+const FIRST_ATTRIBUTE_BIT = 26
 /** The upper two bits of the second word of an atom are 2 or 3 for a symbol. A private name is a symbol with this word. */
 const PRIVATE_NAME = 0xc0000001
 const FIRST_INDEX_ATOM = 2 ** 31
@@ -169,6 +172,20 @@ export class EngineHeap {
       if (atom !== 0)
         yield [this.#key(atom) ?? atom, this.word(first + 8 * index) < FIRST_SPECIAL_FLAG ? values + VALUE_BYTES * index : undefined]
     }
+  }
+
+  /** The attributes of its own properties that lack one, by their keys. An accessor counts as writable. */
+  restrictedProperties(object: number): Map<string | number, number> {
+    const restricted = new Map<string | number, number>()
+    const first = this.#firstKeyOf(object)
+    for (let index = 0, count = this.word(this.word(object + OBJECT.shape) + SHAPE.count); index < count; index++) {
+      const flags = this.word(first + 8 * index)
+      const atom = this.word(first + 8 * index + 4)
+      const isAccessor = Math.floor(flags / FIRST_SPECIAL_FLAG) === 1
+      const attributes = ((flags >>> FIRST_ATTRIBUTE_BIT) & ATTRIBUTE.all) | (isAccessor ? ATTRIBUTE.writable : 0)
+      if (atom !== 0 && attributes !== ATTRIBUTE.all) restricted.set(this.#key(atom) ?? atom, attributes)
+    }
+    return restricted
   }
 
   /** The getters and setters of its own properties. */

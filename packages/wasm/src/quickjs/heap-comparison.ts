@@ -1,10 +1,11 @@
 // Compares the variables of a class in its heap with those in the snapshot from which that has come. The engine moves no object, so one that
 // is still there has its first address. No code of the class runs.
-import { CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from './engine-heap.js'
+import { ATTRIBUTE, CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from './engine-heap.js'
+import { redefinedKeys } from './redefined-keys.js'
 import type { Root, UserCode } from './user-code.js'
 
 /** docs/wire/programs.md says what each means. */
-type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'lock' | 'hidden'
+type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'define' | 'lock' | 'hidden'
 type Path = readonly [root: Root['id'], ...keys: string[]]
 export type Change = readonly [How, ...Path]
 
@@ -107,6 +108,7 @@ export class HeapComparison {
       if (kind === 'keyed' || kind === 'collection') {
         this.#claimed.add(object)
         if (heap.isExtensible(object) && !this.#now.isExtensible(object)) this.#note('lock', path)
+        for (const key of redefinedKeys(heap, this.#now, object)) this.#note('define', [...path, key])
       }
       if (kind === 'collection') this.#units.push({ object, path, how: 'fill' })
       if (kind === 'whole') this.#units.push({ object, path, how: heap.classOf(object) === CLASS.proxy ? 'hidden' : 'set' })
@@ -164,6 +166,7 @@ export class HeapComparison {
       let differs = items.length !== present.length || !bytesOf(heap, object).equals(bytesOf(this.#now, object))
       // Only a generator that has not begun has a state that can be compared.
       if (heap.className(heap.classOf(object)).endsWith('Generator') && bytesOf(heap, object).some(Boolean)) differs = true
+      if (place === 'open' && redefinedKeys(heap, this.#now, object, ATTRIBUTE.enumerable).length > 0) differs = true
       const compare = (was: number | undefined, is: number | undefined, mayBeCache: boolean): void => {
         if (was !== undefined && is !== undefined && this.#isSame(was, is)) {
           if (heap.object(was) !== 0 && !reached.has(heap.object(was))) reached.set(heap.object(was), place)

@@ -1,5 +1,5 @@
 // Tells the user's code in a snapshot from that of libraries and of the runtime, and finds the variables that it can reach.
-import { type EngineHeap, VALUE_BYTES } from './engine-heap.js'
+import { CLASS, type EngineHeap, VALUE_BYTES } from './engine-heap.js'
 
 /** A variable of the user's code, or its default export. */
 export interface Root {
@@ -99,6 +99,19 @@ export class UserCode {
       ...listed,
       ...[...hidden.values()].filter(({ value }) => !others.has(value)),
     ]
+  }
+
+  /** The names of the roots that the runtime cannot watch, and of their static fields. The default export is called `default`. */
+  unwatchedAmong(roots: readonly Root[]): string[] {
+    const heap = this.#heap
+    const names = roots.flatMap(({ id, value }) => {
+      if (typeof id === 'number') return []
+      const name = value === this.#main ? 'default' : id
+      const object = heap.object(value)
+      const fields = object !== 0 && heap.classOf(object) === CLASS.closure ? [...heap.properties(object)] : []
+      return [name, ...fields.flatMap(([key]) => (key === 'name' || key === 'length' ? [] : `${name}.${key}`))]
+    })
+    return [...new Set(names)]
   }
 
   /**

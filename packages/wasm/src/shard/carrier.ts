@@ -94,7 +94,7 @@ export class Carrier {
     const heap = awake.borrow(ground, ground.layers)
     const runThen: Run = (one, turn) => run(one, { ...turn, nowMs: nowMs ?? turn.nowMs })
     const begun = this.#serve(heap, objects.beginning(record.name, code, env), runThen)
-    const entered = begun.trap === undefined ? runThen(heap, this.#turn('enter', inbox)) : begun
+    const entered = begun.trap === undefined ? runThen(heap, { ...this.#turn('enter', inbox), snapshot: ground.image }) : begun
     return entered.trap ?? { heap, module: code.module, ground, env, outcomes: [...outcomes, entered] }
   }
 

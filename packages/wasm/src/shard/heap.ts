@@ -3,6 +3,7 @@ import { type EngineMemory, engine, type Imports } from '../module/engine-types.
 import { MAX_LOG_BYTES, STEADY_EXPORT, WASI_MODULE } from '../module/host-functions.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY } from '../module/module-patch.js'
+import { asksForChanges, changesSoFar } from '../quickjs/changed-variables.js'
 import { SECRET_KEY_BYTES, SecretRandom } from '../secret-random.js'
 import { SeededRandom } from '../seeded-random.js'
 import { applyDiff, diffOf, pagesOf, SCRATCH, ZEROS } from './heap-diff.js'
@@ -12,6 +13,8 @@ import type { ShardHost } from './shard-host.js'
 export interface Turn {
   readonly call: 'serve' | 'fire' | 'leave' | 'enter' | 'split' | 'init'
   readonly inbox: readonly Uint8Array[]
+  /** The memory of the build, with which a heap that enters asks to be compared. */
+  readonly snapshot?: ArrayBuffer
   /** What `hold` gives. */
   readonly ticket: number
   readonly nowMs: number
@@ -63,7 +66,17 @@ export class Heap {
   /** The lead in the last turn, if the build has the time of day as its only clock. */
   #hiddenLeadMs = 0
   #running:
-    | { turn: Turn; around: Surroundings; outcome: Outcome; received: number; calls: number; random?: SeededRandom; secret?: SecretRandom }
+    | {
+        turn: Turn
+        around: Surroundings
+        outcome: Outcome
+        /** The turn's inbox with the answer to the heap's question, once it has asked. */
+        inbox?: readonly Uint8Array[]
+        received: number
+        calls: number
+        random?: SeededRandom
+        secret?: SecretRandom
+      }
     | undefined
 
   constructor(compiled: object) {
@@ -188,7 +201,12 @@ export class Heap {
     }
     const dwcp = {
       answer,
-      reply: (at: number, lengthBytes: number) => answer(-1, at, lengthBytes),
+      reply: (at: number, lengthBytes: number) => {
+        const now = running()
+        const { inbox, snapshot } = now.turn
+        if (snapshot === undefined || !asksForChanges(part(at, lengthBytes))) return answer(-1, at, lengthBytes)
+        now.inbox = inbox.toSpliced(now.received, 0, ...changesSoFar(() => snapshot, this.memory))
+      },
       hold: () => running().turn.ticket,
       now: () => running().turn.nowMs - this.#hiddenLeadMs,
       // The shard asks `due` instead.
@@ -207,7 +225,7 @@ export class Heap {
       },
       receive(at: number, capacityBytes: number) {
         const now = running()
-        const next = now.turn.inbox[now.received]
+        const next = (now.inbox ?? now.turn.inbox)[now.received]
         if (next === undefined || next.length > capacityBytes) return -1 - (next?.length ?? 0)
         part(at, next.length).set(next)
         now.received++

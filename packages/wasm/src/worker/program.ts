@@ -8,7 +8,7 @@ import { MAX_LOG_BYTES, STEADY_EXPORT, WASI_MODULE } from '../module/host-functi
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter } from '../module/module-patch.js'
 import { flatMemory, type ProgramMemory } from '../module/program-memory.js'
-import { newsOf, type Survey, snapshotOf } from '../quickjs/changed-variables.js'
+import { asksForChanges, changesSoFar, newsOf, type Survey, snapshotOf } from '../quickjs/changed-variables.js'
 import { SECRET_KEY_BYTES, SecretRandom } from '../secret-random.js'
 import { SeededRandom } from '../seeded-random.js'
 import { instantiateShard, type ShardInstance } from '../shard/shard-instance.js'
@@ -385,6 +385,8 @@ export class Program {
 
   #reply(bytes: Uint8Array): void {
     if (this.#entering === undefined) return this.#answer(this.#clientRequests.reply(bytes.slice()))
+    if (this.isClass && asksForChanges(bytes))
+      return void this.#entering.push(...changesSoFar(() => snapshotOf(this.#module), this.memory.buffer))
     if (this.#leaving === undefined) return void (this.#entered = this.isClass ? bytes.slice() : undefined)
     const maxBytes = this.#module.maximumPages * WASM_PAGE_BYTES
     if (this.#leaving.length + bytes.length > maxBytes) throw new RangeError(`its state has more than ${maxBytes} bytes`)

@@ -91,7 +91,7 @@ export function revisionOf({ directory, staged }: RecordSource, { name }: Record
   const bytes = staged?.get(name)
   if (bytes !== undefined) return bytes.toString('latin1', 0, bytes.indexOf(0x0a))
   const stat = statSync(join(directory, name), { bigint: true, throwIfNoEntry: false })
-  return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeNs} ${stat.ctimeNs}`
+  return stat === undefined ? '' : `${stat.ino} ${stat.mode} ${stat.size} ${stat.mtimeNs} ${stat.ctimeNs}`
 }
 
 export function hasRecord(directory: string, kind: RecordKind<unknown>, { staged }: RecordOptions = {}): boolean {
@@ -99,7 +99,8 @@ export function hasRecord(directory: string, kind: RecordKind<unknown>, { staged
   return revisionOf({ directory, staged }, kind) !== ''
 }
 
-interface RecordSource {
+/** A directory of records that are only read. */
+export interface RecordSource {
   readonly directory: string
   /** The files that {@link inOneStep} has not written yet, by their names. */
   readonly staged?: Map<string, Buffer> | undefined

@@ -1,4 +1,4 @@
-import type { KeyObject, X509Certificate } from 'node:crypto'
+import type { KeyObject } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { checkArray, checkBytes, checkObject, checkString, messageOf, SerialQueue, wrongType } from '@dwcp/base'
 import {
@@ -13,7 +13,7 @@ import {
   systemClock,
   type TrustChange,
 } from '@dwcp/interface'
-import { applyStatements, statementsOf } from './apply-statements.js'
+import { applyStatements } from './apply-statements.js'
 import { AUTHORITY_RECORD, issuingGeneration } from './authority-state.js'
 import { readAuthority, verifyChain } from './chain.js'
 import { ChangeStreams } from './change-streams.js'
@@ -26,6 +26,7 @@ import type { Invitation, InviteOptions, Member, NodeTrust, TrustList, TrustOpti
 import { hasRecord, openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock, writeRecord } from './record-file.js'
 import { orderOf } from './signed-text.js'
 import { checkStatements } from './statements.js'
+import { openTrustReader, type TrustReader, type TrustSnapshot } from './trust-reader.js'
 import {
   changesBetween,
   INVITATION_MAX_MS,
@@ -64,7 +65,7 @@ export async function createTrustStore(
 }
 
 /**
- * Opens the trust store in `directory`.
+ * Opens the trust store in `directory`. All stores that a thread has open on one directory read its files once, and share their content.
  *
  * @example
  * ```ts
@@ -89,6 +90,7 @@ class DirectoryTrust implements NodeTrust {
   readonly #updates = new SerialQueue()
   /** The keys that have been used, by their text. Reading those of all members at each change would cost more than the rest of it. */
   readonly #keys = new Map<string, KeyObject>()
+  readonly #reader: TrustReader
   #snapshot: TrustSnapshot
   #lastReadError = ''
 
@@ -97,7 +99,8 @@ class DirectoryTrust implements NodeTrust {
     this.#place = place
     this.#clock = clock
     this.#logger = logger
-    this.#snapshot = readSnapshot(place)
+    this.#reader = openTrustReader(place)
+    this.#snapshot = this.#reader.read()
     const source = { directory: place.directory, clock, pollMs: POLL_MS, poll: () => this.#poll() }
     this.#changeStreams = new ChangeStreams(source)
     this.#statementStreams = new ChangeStreams(source)
@@ -226,6 +229,7 @@ class DirectoryTrust implements NodeTrust {
   [Symbol.dispose](): void {
     this.#changeStreams.close()
     this.#statementStreams.close()
+    this.#reader[Symbol.dispose]()
   }
 
   /** Changes the file under the lock. Every process then sees the new state. */
@@ -246,8 +250,9 @@ class DirectoryTrust implements NodeTrust {
   /** Gives the present content of the file. An older one is never used. */
   #refresh(): TrustSnapshot {
     const before = this.#snapshot
-    if (revisionOf(this.#place, TRUST_RECORD) === before.revision) return before
-    this.#snapshot = readSnapshot(this.#place, before)
+    const stored = this.#reader.read()
+    if (stored.state === before.state) return before
+    this.#snapshot = stored
     for (const change of changesBetween(before.state, this.#snapshot.state))
       this.#changeStreams.send(`${change.kind} ${'keyId' in change ? change.keyId : change.nodeId}`, change)
     if (this.#keys.size > 2 * this.#snapshot.members.size) this.#keys.clear()
@@ -295,40 +300,6 @@ class DirectoryTrust implements NodeTrust {
         this.#logger.error({ error }, 'the trust store cannot be read: new connections are refused until it is repaired')
       this.#lastReadError = complaint
     }
-  }
-}
-
-/** A version of the file with indexes for quick look-ups. */
-interface TrustSnapshot {
-  readonly revision: string
-  readonly state: TrustState
-  readonly authorities: readonly X509Certificate[]
-  readonly members: ReadonlyMap<KeyId, MemberEntry>
-  readonly names: ReadonlyMap<NodeId, MemberEntry>
-  readonly statements: readonly string[]
-  readonly known: ReadonlySet<string>
-  /** The ids of revoked keys and, for single certificates, the key's id with the serial number. */
-  readonly revoked: ReadonlySet<string>
-}
-
-/** Reads the trust store. @throws `ERR_SECURITY_MISSING`, and the errors of `readRecord`. */
-function readSnapshot(place: RecordDirectory, former?: TrustSnapshot): TrustSnapshot {
-  const { directory } = place
-  // The revision is taken before the file is read. A change in between is then read twice, but never missed.
-  const revision = revisionOf(place, TRUST_RECORD)
-  const state = readRecord(place, TRUST_RECORD)
-  if (state === undefined) throw securityError('ERR_SECURITY_MISSING', `${directory} has no trust store: make one with "dwcp trust init"`)
-  const statements = statementsOf(state)
-  const hasSameAuthorities = former?.state.cluster === state.cluster && isDeepStrictEqual(former.state.authorities, state.authorities)
-  return {
-    revision,
-    state,
-    authorities: hasSameAuthorities ? former.authorities : state.authorities.map((pem) => readAuthority(pem, state.cluster)),
-    members: new Map(state.members.map((member) => [member.keyId, member])),
-    revoked: new Set(state.revoked.map(({ keyId, serial }) => (serial === undefined ? keyId : `${keyId} ${serial}`))),
-    names: new Map(state.members.map((member) => [member.nodeId, member])),
-    statements,
-    known: new Set(statements),
   }
 }
 

@@ -15,6 +15,7 @@ export const statementsOf = ({ revoked, vouchers = [], members }: TrustState): r
  * Applies signed statements, of which each may need another one first. Authorities confirm each other in both directions, and a statement can
  * be verified only when its signer is known. So those whose signer is unknown are tried again after the others.
  *
+ * @param known - The statements of `state`. They are skipped, so that receiving them again costs no verification.
  * @returns the next state, and errors of the statements that were skipped because they contradict it.
  * @throws the error of a statement that is forged, or whose signer stays unknown.
  */
@@ -23,12 +24,11 @@ export function applyStatements(
   knownAuthorities: readonly X509Certificate[],
   statements: readonly string[],
   nowMs: number,
+  known: ReadonlySet<string> = new Set(statementsOf(state)),
 ): { readonly next: TrustState; readonly skipped: readonly SecurityError[] } {
   const skipped: SecurityError[] = []
   let next = state
   let authorities = knownAuthorities
-  // Known statements are skipped, so that receiving them again costs no verification.
-  const known = new Set(statementsOf(state))
   let pending = statements.filter((text) => !known.has(text))
   // The loop ends, because a round in which none can be verified throws.
   while (pending.length > 0) {

@@ -9,8 +9,9 @@ import { readKey } from './keys.js'
 import type { NodeTrust } from './node-trust.js'
 import { inOneStep, openRecordDirectory, type RecordDirectory, type RecordOptions, readRecord, writeRecord } from './record-file.js'
 import { seal, unseal } from './sealed-box.js'
-import { TRUST_RECORD } from './trust-state.js'
+import { readTrustState } from './trust-reader.js'
 import { openTrustStore } from './trust-store.js'
+import { writeTrust } from './trust-writer.js'
 
 const PREFIX = 'dwcp-authority-1.'
 const Generations = v.pipe(v.array(GenerationSchema), v.minLength(1), v.maxLength(GENERATIONS_MAX))
@@ -27,7 +28,7 @@ export async function shareAuthority(directory: string, who: string, options: Re
   const place = openRecordDirectory(directory, options)
   const state = readRecord(place, AUTHORITY_RECORD)
   if (state === undefined) throw securityError('ERR_SECURITY_MISSING', `${directory} has no authority: share it from a machine that has it`)
-  const member = readRecord(place, TRUST_RECORD)?.members.find(({ nodeId, keyId }) => nodeId === who || keyId === who)
+  const member = readTrustState(place).members.find(({ nodeId, keyId }) => nodeId === who || keyId === who)
   if (member?.domain !== 'trusted')
     throw securityError('ERR_SECURITY_NOT_ADMITTED', `"${who}" is no member of the trusted domain: "dwcp trust list" shows who is`)
   return PREFIX + seal(Buffer.from(JSON.stringify(state.generations)), Buffer.from(member.publicKey, 'base64url')).toString('base64url')
@@ -63,7 +64,7 @@ export async function adoptAuthority(directory: string, content: string, given: 
   checkString('content', content)
   return addGenerations(directory, given, (place) => {
     const nodeId = readRecord(place, IDENTITY_RECORD)?.nodeId
-    if (readRecord(place, TRUST_RECORD)?.members.find((member) => member.nodeId === nodeId)?.domain !== 'trusted')
+    if (readTrustState(place).members.find((member) => member.nodeId === nodeId)?.domain !== 'trusted')
       throw securityError('ERR_SECURITY_NOT_ADMITTED', `${directory} is no member of the trusted domain: "dwcp trust list" shows who is`)
     const staged = new Map([[AUTHORITY_RECORD.name, Buffer.from(content)]])
     return readRecord({ directory, staged }, AUTHORITY_RECORD)?.generations ?? []
@@ -87,6 +88,8 @@ function addGenerations(directory: string, given: RecordOptions, read: (place: R
     const state = readRecord(place, AUTHORITY_RECORD) ?? { cluster: trust.cluster, generations: [], issued: [] }
     const isNew = ({ certificate }: Generation): boolean => state.generations.every((held) => held.certificate !== certificate)
     const generations = [...added.filter(isNew), ...state.generations].sort((a, b) => b.generation - a.generation)
+    // A holder keeps all members in `trust`.
+    await writeTrust(place, readTrustState(place))
     await writeRecord(place, AUTHORITY_RECORD, { ...state, generations: generations.slice(0, GENERATIONS_MAX) })
   })
 }

@@ -45,7 +45,7 @@ export interface Invitation {
   readonly expiresAtMs: number
 }
 
-/** The list of admitted nodes. It is stored in the file `trust` of a directory, which other processes may change at the same time. */
+/** The list of admitted nodes. It is stored in files of a directory, which other processes may change at the same time. */
 export interface NodeTrust extends Pick<TrustStore, 'cluster' | 'authenticate' | 'verify' | 'changes'>, Disposable {
   /** The authorities whose certificates are accepted, in PEM, newest first. */
   authorities(): readonly string[]

@@ -6,7 +6,7 @@ import { checkObject, checkString, isSystemError, makeDirectory, system } from '
 import { type Clock, isDwcpError, systemClock } from '@dwcp/interface'
 import { lockDirectory } from '@dwcp/native-rdma/lock'
 import * as v from 'valibot'
-import { type Disk, nodeDisk } from './disk.js'
+import { type Disk, nodeDisk, type OpenFile } from './disk.js'
 import { securityError } from './errors.js'
 
 export interface RecordKind<T> {
@@ -22,21 +22,32 @@ const OTHERS_ACCESS = 0o077
 const OTHERS_WRITE_ACCESS = 0o022
 const LOCK_WAIT_MS = 10_000
 const LOCK_PAUSE_MS = 20
+/** Stands for the content of a file that is to be removed. */
+const REMOVED = Buffer.alloc(0)
 
 /**
  * Reads `<directory>/<kind.name>`. Its first line has the kind, the version and the SHA-256 of the rest, which is JSON.
  * @returns undefined if there is no such file.
  * @throws `ERR_SECURITY_UNSAFE_FILE` if other users can read or replace it; `ERR_SECURITY_CORRUPT`.
  */
-export function readRecord<T>({ directory, staged }: RecordSource, kind: RecordKind<T>): T | undefined {
-  const path = join(directory, kind.name)
-  const bytes = staged?.get(kind.name) ?? readSafely(directory, path)
+export function readRecord<T>(source: RecordSource, kind: RecordKind<T>): T | undefined {
+  const path = join(source.directory, kind.name)
+  const bytes = readBytes(source, kind)
   if (bytes === undefined) return undefined
   const lineEnd = bytes.indexOf(0x0a)
   const body = bytes.subarray(lineEnd + 1)
   if (lineEnd < 0 || bytes.toString('latin1', 0, lineEnd) !== headOf(kind.name, body)) {
     throw corrupt(path, 'it is cut short, was altered, or is of another version')
   }
+  return parseBody(path, kind, body)
+}
+
+/** The content of a record's file, if there is one. @throws `ERR_SECURITY_UNSAFE_FILE`; `ERR_SECURITY_CORRUPT` if it is too large. */
+export const readBytes = ({ directory, staged }: RecordSource, { name }: RecordKind<unknown>): Buffer | undefined =>
+  staged?.get(name) ?? readSafely(directory, join(directory, name))
+
+/** Parses JSON whose digest was right. @throws `ERR_SECURITY_CORRUPT` */
+export function parseBody<T>(path: string, kind: RecordKind<T>, body: Buffer): T {
   try {
     return v.parse(kind.schema, JSON.parse(body.toString('utf8')))
   } catch (error) {
@@ -51,15 +62,44 @@ export function readRecord<T>({ directory, staged }: RecordSource, kind: RecordK
  * @throws RangeError for a value that {@link readRecord} would refuse; `ERR_SECURITY_LIMIT`.
  */
 export async function writeRecord<T>(place: RecordDirectory, kind: RecordKind<T>, value: T): Promise<void> {
+  await putFile(place, kind, encodeRecord(kind, value))
+}
+
+/** The content of the file that holds `value`. @throws as {@link writeRecord} */
+export function encodeRecord<T>(kind: RecordKind<T>, value: T): Buffer {
   const { issues } = v.safeParse(kind.schema, value)
   if (issues) throw new RangeError(`${v.getDotPath(issues[0])} has a value that the file "${kind.name}" cannot hold`)
   const body = Buffer.from(`${JSON.stringify(value, null, 1)}\n`)
   if (body.byteLength > FILE_BYTES_MAX) {
     throw securityError('ERR_SECURITY_LIMIT', `${kind.name} would grow past ${FILE_BYTES_MAX} bytes`)
   }
-  const bytes = Buffer.concat([Buffer.from(`${headOf(kind.name, body)}\n`), body])
-  if (place.staged) place.staged.set(kind.name, bytes)
-  else await replaceFiles(place, new Map([[kind.name, bytes]]))
+  return Buffer.concat([Buffer.from(`${headOf(kind.name, body)}\n`), body])
+}
+
+/** Removes a record's file, if there is one. The caller must hold the directory's lock. */
+export async function removeRecord(place: RecordDirectory, kind: RecordKind<unknown>): Promise<void> {
+  if (revisionOf(place, kind) !== '') await putFile(place, kind, REMOVED)
+}
+
+/** Appends to a record's file, and resolves when that is on stable storage. The caller must hold the directory's lock. */
+export async function appendToRecord({ directory, disk }: RecordDirectory, { name }: RecordKind<unknown>, bytes: Buffer): Promise<void> {
+  await writeSynced(await disk.append(join(directory, name)), bytes)
+  // The file may be new, or of a writer that died before this step.
+  await disk.syncDirectory(directory)
+}
+
+async function putFile(place: RecordDirectory, { name }: RecordKind<unknown>, bytes: Buffer): Promise<void> {
+  if (place.staged) place.staged.set(name, bytes)
+  else await replaceFiles(place, new Map([[name, bytes]]))
+}
+
+async function writeSynced(file: OpenFile, bytes: Buffer): Promise<void> {
+  try {
+    await file.write(bytes)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
 }
 
 /** All files are written before the first one is replaced, so that a full disk changes none of them. */
@@ -67,17 +107,9 @@ async function replaceFiles({ directory, disk }: RecordDirectory, files: Readonl
   const suffix = `${randomUUID()}${DRAFT_SUFFIX}`
   const draftOf = (name: string): string => join(directory, `.${name}.${suffix}`)
   try {
+    for (const [name, bytes] of files) if (bytes !== REMOVED) await writeSynced(await disk.create(draftOf(name)), bytes)
     for (const [name, bytes] of files) {
-      const file = await disk.create(draftOf(name))
-      try {
-        await file.write(bytes)
-        await file.sync()
-      } finally {
-        await file.close()
-      }
-    }
-    for (const name of files.keys()) {
-      await disk.rename(draftOf(name), join(directory, name))
+      await (bytes === REMOVED ? disk.remove(join(directory, name)) : disk.rename(draftOf(name), join(directory, name)))
       await disk.syncDirectory(directory)
     }
   } catch (error) {
@@ -225,8 +257,9 @@ const octal = (mode: number): string => (mode & 0o7777).toString(8).padStart(3, 
 
 const unsafe = (path: string, why: string): Error => securityError('ERR_SECURITY_UNSAFE_FILE', `${path} is not used: ${why}`)
 
-const corrupt = (path: string, why: string): Error =>
-  securityError('ERR_SECURITY_CORRUPT', `${path} cannot be used: ${why}: restore it from a backup`)
+export const corrupt = (path: string, why: string, remedy = 'restore it from a backup'): Error =>
+  securityError('ERR_SECURITY_CORRUPT', `${path} cannot be used: ${why}: ${remedy}`)
 
-const headOf = (name: string, body: Uint8Array): string =>
+/** What stands before `body` in a file: the kind, the version and the digest. */
+export const headOf = (name: string, body: Uint8Array): string =>
   `dwcp-${name} ${VERSION} sha-256:${createHash('sha256').update(body).digest('hex')}`

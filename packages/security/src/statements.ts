@@ -57,6 +57,9 @@ export const signStatement = (statement: Statement, key: KeyObject, order?: numb
 export const admissionIn = (statements: readonly string[], publicKey: string): string | undefined =>
   statements.find((text) => Buffer.from(text.split('.')[1] ?? '', 'base64url').includes(`"publicKey":"${publicKey}"`))
 
+/** Reads a statement that was verified before it was stored. @throws `ERR_SECURITY_SIGNATURE` if the text is none. */
+export const peekStatement = (text: string): { readonly kid: string; readonly payload: Statement } => readSignedText(STATEMENT, text)
+
 /** @throws `ERR_SECURITY_SIGNATURE`, `ERR_SECURITY_UNTRUSTED`, `ERR_SECURITY_CLUSTER`. */
 export function readStatement(text: string, { cluster, authorities, nowMs }: ChainRules): Statement {
   const { kid, payload, isSignedBy } = readSignedText(STATEMENT, text)

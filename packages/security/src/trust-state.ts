@@ -19,7 +19,7 @@ const AUTHORITIES_MAX = 8
 /** Each authority signs a statement for its predecessor and one for its successor. */
 const VOUCHERS_MAX = 2 * AUTHORITIES_MAX
 
-const TimeMs = v.pipe(v.number(), v.integer(), v.minValue(0))
+export const TimeMs: v.GenericSchema<unknown, number> = v.pipe(v.number(), v.integer(), v.minValue(0))
 
 export interface MemberEntry extends Member {
   /** The node's raw public key in base64url. */

@@ -23,7 +23,7 @@ import { createToken, readJoinRequest } from './invitation.js'
 import { isDomain, keyIdOf, publicKeyOf, rawPublicKey, verifyFor } from './keys.js'
 import { checkName, checkRights } from './names.js'
 import type { Invitation, InviteOptions, Member, NodeTrust, TrustList, TrustOptions } from './node-trust.js'
-import { hasRecord, openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock, writeRecord } from './record-file.js'
+import { hasRecord, openRecordDirectory, type RecordDirectory, readRecord, revisionOf, withLock } from './record-file.js'
 import { orderOf } from './signed-text.js'
 import { checkStatements } from './statements.js'
 import { openTrustReader, type TrustReader, type TrustSnapshot } from './trust-reader.js'
@@ -37,6 +37,7 @@ import {
   type TrustState,
   useInvitation,
 } from './trust-state.js'
+import { storeChange, writeTrust } from './trust-writer.js'
 
 /** How often to check for changes by another process while nobody calls a method. */
 const POLL_MS = 200
@@ -59,7 +60,7 @@ export async function createTrustStore(
   const place = openRecordDirectory(directory, options)
   await withLock(place, async () => {
     if (revisionOf(place, TRUST_RECORD) !== '') throw securityError('ERR_SECURITY_EXISTS', `${directory} has a trust store: open it`)
-    await writeRecord(place, TRUST_RECORD, { cluster, authorities, members: [], revoked: [], invitations: [] })
+    await writeTrust(place, { cluster, authorities, members: [], revoked: [], invitations: [] })
   })
   return openTrustStore(directory, options)
 }
@@ -207,7 +208,8 @@ class DirectoryTrust implements NodeTrust {
     if (areKnown()) return []
     const nowMs = this.#clock.nowMs()
     const apply = async (state: TrustState): Promise<readonly [TrustState, readonly SecurityError[]]> => {
-      const { next, skipped } = applyStatements(state, this.#snapshot.authorities, statements, nowMs)
+      const { authorities, known } = this.#snapshot
+      const { next, skipped } = applyStatements(state, authorities, statements, nowMs, known)
       return [next, skipped]
     }
     return this.#updates.run(async () => (areKnown() ? [] : this.#updateNow(apply)))
@@ -232,7 +234,7 @@ class DirectoryTrust implements NodeTrust {
     this.#reader[Symbol.dispose]()
   }
 
-  /** Changes the file under the lock. Every process then sees the new state. */
+  /** Changes the files under the lock. Every process then sees the new state. */
   #update<T>(change: (state: TrustState) => Promise<readonly [TrustState, T]>): Promise<T> {
     return this.#updates.run(() => this.#updateNow(change))
   }
@@ -241,17 +243,25 @@ class DirectoryTrust implements NodeTrust {
     return withLock(this.#place, async () => {
       const { state } = this.#refresh()
       const [next, result] = await change(state)
-      if (next !== state) await writeRecord(this.#place, TRUST_RECORD, next)
+      if (next !== state) await storeChange(this.#place, this.#reader.read(), next)
       this.#refresh()
       return result
     })
   }
 
-  /** Gives the present content of the file. An older one is never used. */
+  /** Gives the present content of the files. An older one is never used. */
   #refresh(): TrustSnapshot {
     const before = this.#snapshot
     const stored = this.#reader.read()
     if (stored.state === before.state) return before
+    if (stored.members === before.members) {
+      // Members were only appended, so the others need no comparison.
+      this.#snapshot = { ...stored, revoked: before.revoked }
+      for (const { nodeId, keyId } of stored.state.members.slice(before.state.members.length))
+        this.#changeStreams.send(`admitted ${keyId}`, { kind: 'admitted', nodeId, keyId })
+      this.#statementStreams.send('', stored.statements)
+      return this.#snapshot
+    }
     this.#snapshot = stored
     for (const change of changesBetween(before.state, this.#snapshot.state))
       this.#changeStreams.send(`${change.kind} ${'keyId' in change ? change.keyId : change.nodeId}`, change)

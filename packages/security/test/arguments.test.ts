@@ -128,6 +128,7 @@ test('each export refuses wrong arguments with an error that says what is wrong'
     rotateAuthority: places(s.rotateAuthority),
     adoptAuthority: [...places((d, o) => s.adoptAuthority(d, 'a', o)), [(x) => s.adoptAuthority(at, x), NO_TEXT]],
     shareAuthority: [...places((d, o) => s.shareAuthority(d, 'a', o)), [(x) => s.shareAuthority(at, x), NO_TEXT]],
+    wholeTrustFile: [[s.wholeTrustFile, NO_TEXT]],
     verifyInviter: [
       [(x) => s.verifyInviter(x, chain, Date.now()), NO_TEXT],
       [(x) => s.verifyInviter(token, x, Date.now()), NO_LIST],

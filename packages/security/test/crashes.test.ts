@@ -2,69 +2,10 @@ import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { type Disk, nodeDisk } from '../src/disk.ts'
+import { nodeDisk } from '../src/disk.ts'
 import { createAuthority, createTrustStore, installBundle, openAuthority, openIdentity, openTrustStore } from '../src/index.ts'
+import { atEveryStep } from './dying-disk.ts'
 import { cluster, place } from './place.ts'
-
-/** Simulates a process that is killed before step `at`, or in the middle of it if it is a write. All later steps do nothing. */
-function dyingDisk(at: number): Disk & { readonly died: boolean } {
-  let steps = 0
-  let died = false
-  const step = (): void => {
-    died ||= steps >= at
-    steps += 1
-    if (died) throw new Error('killed')
-  }
-  return {
-    get died() {
-      return died
-    },
-    async create(path) {
-      step()
-      const file = await nodeDisk.create(path)
-      return {
-        async write(bytes) {
-          if (steps >= at && !died) await file.write(bytes.subarray(0, bytes.byteLength / 2))
-          step()
-          await file.write(bytes)
-        },
-        async sync() {
-          step()
-          await file.sync()
-        },
-        async close() {
-          await file.close()
-          step()
-        },
-      }
-    },
-    async rename(from, to) {
-      step()
-      await nodeDisk.rename(from, to)
-    },
-    async syncDirectory(path) {
-      step()
-      await nodeDisk.syncDirectory(path)
-    },
-    async remove(path) {
-      step()
-      await nodeDisk.remove(path)
-    },
-  }
-}
-
-/** Runs `work` on disks that fail one step later each time, until it succeeds. @returns the number of failures. @returns how many died. */
-async function atEveryStep(work: (disk: Disk) => Promise<unknown>, check: (hasDied: boolean) => Promise<void>): Promise<number> {
-  for (let at = 0; at < 100; at += 1) {
-    const disk = dyingDisk(at)
-    await work(disk).catch((error: unknown) => {
-      if (!disk.died) throw error
-    })
-    await check(disk.died)
-    if (!disk.died) return at
-  }
-  throw new Error('it never ended')
-}
 
 test('the first start, killed at any step, leaves no identity or a whole one', async () => {
   let directory = place()

@@ -23,7 +23,8 @@ import {
   openTrustStore,
   revokeMember,
   updateGroupSettings,
-} from '@dwcp/core/security'
+  wholeTrustFile,
+} from '@dwcp/core/internal/security'
 import { isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
@@ -42,7 +43,8 @@ export const LIMIT: { readonly maxBytes: number } = { maxBytes: 1 << 30 }
 /** Encrypts the directory of an identity that holds the authority. */
 export async function sealAuthority(directory: string, passphraseFile: string): Promise<Uint8Array> {
   const files: Record<string, string> = {}
-  for (const name of FILES) files[name] = String(await readFileLimited(join(directory, name), LIMIT))
+  for (const name of FILES)
+    files[name] = String(name === 'trust' ? wholeTrustFile(directory) : await readFileLimited(join(directory, name), LIMIT))
   return seal(files, passphraseFile)
 }
 

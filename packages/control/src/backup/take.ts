@@ -1,9 +1,8 @@
 import { rm } from 'node:fs/promises'
-import { join } from 'node:path'
-import { ageMsOf, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
+import { ageMsOf, isSystemError, messageOf, sleep } from '@dwcp/base'
 import type { Kv } from '@dwcp/core/consensus'
 import { SECRETS_PREFIX } from '@dwcp/core/internal'
-import { hasAuthority, readGroupSettings } from '@dwcp/core/security'
+import { hasAuthority, readGroupSettings, wholeTrustFile } from '@dwcp/core/internal/security'
 import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import { allLost, cannotLoad, lastResorts, type NewestBackup } from '../loop/lost-state.js'
@@ -13,7 +12,7 @@ import { headAt } from '../store/audit-log.js'
 import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { revisionsOf } from '../store/revisions.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
-import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
+import { sealAuthority, sealSecretKeys } from './authority.js'
 import { basesAfter, Draft, deletable, idsIn, keyAfter } from './directory.js'
 import { MACHINE } from './machines.js'
 import { coverOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart, workloadsIn } from './manifest.js'
@@ -213,7 +212,7 @@ class Taking {
     if (tenant !== undefined)
       return void this.leftOut.push('the shared state, the flags, the audit log and the authority, which belong to no tenant')
     await this.need('the authority', async () => {
-      if (directory !== undefined) this.parts.push(await this.#draft.add('trust', [await readFileLimited(join(directory, 'trust'), LIMIT)]))
+      if (directory !== undefined) this.parts.push(await this.#draft.add('trust', [wholeTrustFile(directory)]))
       const isHolder = directory !== undefined && hasAuthority(directory)
       if (passphraseFile === undefined) {
         if (backups.credentials() !== undefined)

@@ -1,4 +1,4 @@
 // The entry `@dwcp/core/internal/security` adds what only the repository uses. It promises nothing.
 
-export { isSharedAuthority, isStatement } from '@dwcp/security/internal'
+export { isSharedAuthority, isStatement, wholeTrustFile } from '@dwcp/security/internal'
 export * from './security.js'

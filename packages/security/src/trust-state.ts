@@ -5,11 +5,11 @@ import type { ClusterId, KeyId, NodeId, TrustChange, TrustDomain } from '@dwcp/i
 import * as v from 'valibot'
 import { readAuthority } from './chain.js'
 import { type SecurityError, securityError } from './errors.js'
-import { keyIdOfText } from './keys.js'
+import { keyIdOf, keyIdOfText } from './keys.js'
 import type { Member } from './node-trust.js'
 import type { RecordKind } from './record-file.js'
 import { orderOf } from './signed-text.js'
-import { Domain, KeyIdText, Name, PublicKeyText, Roles, Serial, type Statement, Text } from './statements.js'
+import { Domain, KeyIdText, Name, PublicKeyText, peekStatement, Roles, Serial, type Statement, Text } from './statements.js'
 
 const MEMBERS_MAX = 10_000
 const REVOKED_MAX = 20_000
@@ -107,8 +107,7 @@ function admit(state: TrustState, entry: MemberEntry): TrustState {
     const text = `"${entry.nodeId}" cannot be admitted: "${holder.nodeId}" is a member with ${holder.keyId}: revoke that one first`
     throw securityError('ERR_SECURITY_NAME_TAKEN', text)
   }
-  // Any member can repeat an older admission, which must not give back what a later one has taken away.
-  if (entry.statement !== undefined && orderOf(entry.statement) < orderOf(holder.statement ?? '')) return state
+  if (isSuperseded(state, entry.statement, holder.statement)) return state
   const merged = { ...entry, admittedAtMs: holder.admittedAtMs }
   if (isDeepStrictEqual(merged, holder)) return state
   return { ...state, members: state.members.map((member) => (member === holder ? merged : member)) }
@@ -185,12 +184,30 @@ const notBeforeOf = (certificate: X509Certificate): number => Date.parse(certifi
 
 function revokeKey(state: TrustState, entry: RevokedEntry): TrustState {
   const previous = state.revoked.find(({ keyId, serial }) => keyId === entry.keyId && serial === entry.serial)
+  if (isSuperseded(state, entry.statement, previous?.statement)) return state
   const merged = previous === undefined ? entry : { ...entry, revokedAtMs: previous.revokedAtMs }
   if (previous !== undefined && isDeepStrictEqual(merged, previous)) return state
   const others = state.revoked.filter((one) => one !== previous)
   checkLimit(others, REVOKED_MAX, 'revocations')
   const members = entry.serial === undefined ? state.members.filter(({ keyId }) => keyId !== entry.keyId) : state.members
   return { ...state, members, revoked: [...others, merged] }
+}
+
+/**
+ * Whether a statement yields to the one that is held on the same subject. Any member can repeat an older admission, which must not give
+ * back what a later one has taken away. After a rotation the same is signed again, and peers would swap the two texts for ever.
+ */
+function isSuperseded({ authorities, cluster }: TrustState, text: string | undefined, held: string | undefined): boolean {
+  if (text === undefined || held === undefined) return false
+  if (orderOf(text) !== orderOf(held)) return orderOf(text) < orderOf(held)
+  const signers = authorities
+    .map((pem) => readAuthority(pem, cluster))
+    .map((one) => ({ keyId: keyIdOf(one.publicKey), notBeforeMs: notBeforeOf(one) }))
+    // All stores must rank two authorities of the same second alike.
+    .sort((a, b) => a.notBeforeMs - b.notBeforeMs || (a.keyId < b.keyId ? -1 : 1))
+  const rankOf = (statement: string): number => signers.map(({ keyId }) => keyId).indexOf(peekStatement(statement).kid)
+  // Two holders may each have admitted a node for the first time. Of two changes in one millisecond, the last one counts.
+  return rankOf(text) === rankOf(held) ? orderOf(text) === 0 && text < held : rankOf(text) < rankOf(held)
 }
 
 const isRevoked = (state: TrustState, keyId: KeyId): boolean =>

@@ -191,6 +191,33 @@ test('one certificate can be revoked, and the key goes on with another', async (
   expect(trust.list().revoked).toMatchObject([{ nodeId: 'a', serial: lost?.serial }])
 })
 
+test('what is signed again after a rotation replaces the former text, and not the other way round', async () => {
+  const { authority, trust, clock, join: joinCluster } = await cluster()
+  const b = await joinCluster('b')
+  const issued = await authority.issue(await (await joinCluster('a', { admitted: false })).request())
+  const sign = async () => [...(await authority.revoke({ nodeId: b.nodeId })), await authority.admission({ ...issued, order: 0 })]
+  const former = await sign()
+  await trust.accept(former)
+  clock.jump(1000)
+  const rotation = await authority.rotate()
+  const later = await sign()
+  await trust.accept([...rotation, ...later])
+  await trust.accept(former)
+  expect(trust.statements().filter((text) => !rotation.includes(text))).toEqual(later)
+})
+
+test('two first admissions of one key leave the same one, in whichever order they come', async () => {
+  const { authority, trust, join: joinCluster } = await cluster()
+  const issued = await authority.issue(await (await joinCluster('a', { admitted: false })).request())
+  const both = await Promise.all(['x', 'y'].map((role) => authority.admission({ ...issued, roles: [role], order: 0 })))
+  await trust.accept(both)
+  const kept = trust.statements()
+  for (const text of both) {
+    await trust.accept([text])
+    expect(trust.statements()).toEqual(kept)
+  }
+})
+
 test('a store that is cut short, altered, gone or put in another’s place trusts nobody', async () => {
   const { trust, clock, directory, join: joinCluster } = await cluster()
   const chain = chainOf((await joinCluster('a')).credentials())

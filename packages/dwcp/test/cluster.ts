@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import {
   installBundle,
   type NodeIdentity,
   type NodeTrust,
+  openAuthority,
   openIdentity,
   openTrustStore,
 } from '../src/entries/security.ts'
@@ -29,6 +31,18 @@ export const createCluster = (lifetimeMs: number, ...names: readonly string[]): 
 /** Creates such a cluster in which all know each other, since each is admitted a second time. */
 export const createAcquaintedCluster = (...names: readonly string[]): Promise<readonly ClusterMember[]> =>
   admitInTurn([...names, ...names], {})
+
+/** Admits members that never run, in the trust store of "op" alone. @returns their admissions. */
+export async function admitCrowd({ home, trust }: ClusterMember, prefix: string, count: number): Promise<readonly string[]> {
+  const authority = await openAuthority(home)
+  const admissions = await Promise.all(
+    Array.from({ length: count }, (_, at) =>
+      authority.admission({ nodeId: `${prefix}${at}`, publicKey: randomBytes(32).toString('base64url'), order: 0 }),
+    ),
+  )
+  await trust.accept(admissions)
+  return admissions
+}
 
 async function admitInTurn(names: readonly string[], terms: { readonly lifetimeMs?: number }): Promise<readonly ClusterMember[]> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-membership-'))

@@ -1,13 +1,15 @@
 import { createHash } from 'node:crypto'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
 import { type ByteSource, type PeerTrust, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { StatementIndex } from '../src/certificates/statement-index.ts'
 import { loadWorkload } from '../src/entries/samples.ts'
 import { enroll, openIdentity, revokeMember, rotateAuthority } from '../src/entries/security.ts'
 import { type DwcpNode, formatAddress, type NodeOptions, startNode } from '../src/index.ts'
 import type { Health } from '../src/workloads/health-types.ts'
-import { type ClusterMember, createCluster } from './cluster.ts'
+import { admitCrowd, type ClusterMember, createAcquaintedCluster, createCluster } from './cluster.ts'
 
 async function node({ home, identity, trust }: ClusterMember, more: Partial<NodeOptions> = {}): Promise<DwcpNode> {
   const started = await startNode({
@@ -181,28 +183,76 @@ test('a member that lies, floods or asks for what is not its own gets nothing, a
   expect(first.links().find(({ peer }) => peer === 'b')).toMatchObject({ up: true })
 })
 
-test('a peer that knows the former statements is sent only the new one, whether or not it takes news', async () => {
-  const [op, a, b] = await createCluster(7 * DAY_MS, 'a', 'b')
-  if (!op || !a || !b) throw new RangeError('three')
-  const peer = await stranger(b, await node(op))
-  const heard = { digests: [] as Uint8Array[], news: [] as string[], objects: [] as string[] }
-  peer.receive('trust-state', (_from, digest) => void heard.digests.push(Uint8Array.from(digest)))
+/** Notes what a node tells a member whose messages the test writes itself. */
+function overhear(peer: AmstTransport): { digests: Buffer[]; news: string[]; objects: string[] } {
+  const heard = { digests: [] as Buffer[], news: [] as string[], objects: [] as string[] }
+  peer.receive('trust-state', (_from, digest) => void heard.digests.push(Buffer.from(digest)))
   peer.receive('trust-news', (_from, news) => void heard.news.push(Buffer.from(news).toString()))
   peer.receiveObject('trust-statements', async (_from, { stream }) => {
     let text = ''
     for await (const piece of stream) text += Buffer.from(piece).toString()
     heard.objects.push(text)
   })
-  const former = op.trust.statements()
-  const digest = createHash('sha256').update(former.toSorted().join('\n')).digest()
-  peer.send('op', 'trust-state', digest)
-  await vi.waitFor(() => expect(heard.digests).toHaveLength(1), POLL)
+  return heard
+}
 
-  await revokeMember(op.home, 'a')
-  const added = op.trust.statements().filter((text) => !former.includes(text))
-  expect(added).toHaveLength(1)
-  await vi.waitFor(() => expect(heard.news).toEqual(added), POLL)
-  // A release up to 3.1.0 ignores the news, and answers the new digest with its own.
+test('a peer that knows the former statements is sent only the new one, and if it misses that, only its bucket', async () => {
+  const [op, a, b] = await createCluster(7 * DAY_MS, 'a', 'b')
+  if (!op || !a || !b) throw new RangeError('three')
+  await admitCrowd(op, 'crowd', 100)
+  const peer = await stranger(b, await node(op))
+  const heard = overhear(peer)
+  const former = op.trust.statements()
+  const index = new StatementIndex()
+  index.update(former)
+  const digest = Buffer.from(index.digestFor(undefined), 'hex')
   peer.send('op', 'trust-state', digest)
-  await vi.waitFor(() => expect(heard.objects).toEqual(added), POLL)
+  await vi.waitFor(() => expect(heard.digests).toEqual([digest]), POLL)
+
+  const added = await admitCrowd(op, 'late', 1)
+  await vi.waitFor(() => expect(heard.news).toEqual(added), POLL)
+  peer.send('op', 'trust-state', digest)
+  await vi.waitFor(() => expect(heard.digests.map(({ length }) => length)).toEqual([16, 16, 4096]), POLL)
+  expect(heard.objects).toEqual([])
+  peer.send('op', 'trust-state', index.sums)
+  const bucketOf = (text = ''): number | undefined => createHash('sha256').update(text).digest()[0]
+  const bucket = [...former.filter((text) => bucketOf(text) === bucketOf(added[0])), ...added]
+  await vi.waitFor(() => expect(heard.objects).toEqual([bucket.join('\n')]), POLL)
+})
+
+test('a peer with the digest of 3.4.0 is told that one, the news, and everything if it still differs', async () => {
+  const [op, a, b] = await createCluster(7 * DAY_MS, 'a', 'b')
+  if (!op || !a || !b) throw new RangeError('three')
+  const peer = await stranger(b, await node(op))
+  const heard = overhear(peer)
+  const flatDigest = (): Buffer => createHash('sha256').update(op.trust.statements().toSorted().join('\n')).digest()
+  const former = flatDigest()
+  peer.send('op', 'trust-state', former)
+  await vi.waitFor(() => expect(heard.digests.at(-1)).toEqual(former), POLL)
+
+  const added = await revokeMember(op.home, 'a')
+  await vi.waitFor(() => expect([heard.news, heard.digests.at(-1)]).toEqual([added, flatDigest()]), POLL)
+  expect(heard.objects).toEqual([])
+  peer.send('op', 'trust-state', former)
+  await vi.waitFor(() => expect(heard.objects).toEqual([op.trust.statements().join('\n')]), POLL)
+})
+
+test('two nodes of which each has what the other lacks agree, and so do they after one has lost its appended members', async () => {
+  const [op, a, b] = await createAcquaintedCluster('a', 'b')
+  if (!op || !a || !b) throw new RangeError('three')
+  const crowd = await admitCrowd(op, 'crowd', 60)
+  await a.trust.accept([...crowd.slice(0, 50), ...(await revokeMember(op.home, 'crowd59'))])
+  await b.trust.accept(crowd.slice(10))
+  const first = await node(a)
+  await node(b, { join: [first.address] })
+  const agree = (): Promise<void> =>
+    vi.waitFor(() => {
+      for (const { trust } of [a, b]) expect(trust.statements().toSorted()).toEqual(op.trust.statements().toSorted())
+    }, POLL)
+  await agree()
+  await a.trust.accept(await admitCrowd(op, 'late', 1))
+  await agree()
+  await rm(join(b.home, 'admissions'))
+  expect(members(b)).not.toContain('late0')
+  await agree()
 })

@@ -6,13 +6,23 @@ import type { Logger } from '@dwcp/interface'
 import { TRUST_SERVICE } from '../links/link-monitor.js'
 import type { StatementStore } from '../links/statement-store.js'
 import { readText } from './membership-transport.js'
-import { digestOf, MAX_BYTES, STATE_CHANNEL, STATEMENTS_CHANNEL, statementsIn } from './statement-exchange.js'
+import { MAX_BYTES, STATE_CHANNEL, STATEMENTS_CHANNEL, statementsIn } from './statement-exchange.js'
+import { readDigest, StatementIndex } from './statement-index.js'
 
 const ANSWER_MS = 10_000
 
-/** Gives a client this node's statements when it asks with another digest, and tells it when they change. */
+/** All sessions of a store share its index. */
+const indexes = new WeakMap<StatementStore, StatementIndex>()
+
+function indexOf(trust: StatementStore): StatementIndex {
+  const index = indexes.get(trust) ?? new StatementIndex()
+  indexes.set(trust, index)
+  index.update(trust.statements())
+  return index
+}
+
+/** Gives a client those of this node's statements that it may lack when it asks, and tells it when they change. */
 export function serveStatements(session: Session, trust: StatementStore): void {
-  let sent: Buffer | undefined
   let isFollowed = false
   const announceChanges = async (): Promise<void> => {
     isFollowed = true
@@ -20,14 +30,13 @@ export function serveStatements(session: Session, trust: StatementStore): void {
     void session.closed.then(() => changes.return?.())
     while (!(await changes.next()).done) session.notify(STATE_CHANNEL, new Uint8Array())
   }
-  session.handle(STATE_CHANNEL, async (theirs) => {
+  session.handle(STATE_CHANNEL, async (message) => {
     // A client that would miss a revocation has to connect again.
     if (!isFollowed) announceChanges().catch(() => session.destroy())
-    const statements = trust.statements()
-    const digest = digestOf(statements)
-    if (digest.equals(theirs) || sent?.equals(digest)) return undefined
-    sent = digest
-    await session.send(Buffer.from(statements.join('\n')), { name: STATEMENTS_CHANNEL, class: 'sync' })
+    const theirs = readDigest(message)
+    if (theirs === undefined) throw new RangeError(`a digest of statements cannot have ${message.length} bytes`)
+    const unsent = indexOf(trust).takeUnsent(session, theirs)
+    if (unsent.length > 0) await session.send(Buffer.from(unsent.join('\n')), { name: STATEMENTS_CHANNEL, class: 'sync' })
     return undefined
   })
 }
@@ -42,7 +51,7 @@ export async function followStatements(session: Session, trust: StatementStore, 
   const peer = session.peer.nodeId
   const ask = async (): Promise<undefined> => {
     try {
-      await session.request(STATE_CHANNEL, digestOf(trust.statements()), { timeoutMs: ANSWER_MS })
+      await session.request(STATE_CHANNEL, indexOf(trust).sums, { timeoutMs: ANSWER_MS })
     } catch (error) {
       logger.debug({ peer, error }, 'a node has not said who is admitted')
     }

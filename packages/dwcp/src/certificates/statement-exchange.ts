@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import { untilRoom } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { type MembershipContext, readText } from './membership-transport.js'
+import { type PeerDigest, readDigest, StatementIndex } from './statement-index.js'
 
 export const STATE_CHANNEL = 'trust-state'
 export const STATEMENTS_CHANNEL = 'trust-statements'
@@ -12,12 +12,8 @@ const NEWS_WAITING_MAX = 8
 /** The most bytes and statements of one object. */
 export const MAX_BYTES: number = 8 << 20
 const MAX_STATEMENTS = 20_000
-/** How many changes are remembered, so that a peer which is that far behind gets only what is new. */
-const CHANGES_MAX = 16
 /** Stores that still differ after this time may never agree. */
 const EXCHANGE_MS = 10_000
-
-export const digestOf = (statements: readonly string[]): Buffer => createHash('sha256').update(statements.toSorted().join('\n')).digest()
 
 /** Splits what a peer has sent. @throws RangeError if that is too much */
 export function statementsIn(text: string): readonly string[] {
@@ -27,44 +23,27 @@ export function statementsIn(text: string): readonly string[] {
 }
 
 /**
- * Exchanges the statements of trust stores. Each node tells its peers the digest of what it knows. A node whose own digest differs
- * answers with all of its statements, or only with the new ones if it has had the peer's digest itself.
+ * Exchanges the statements of trust stores. Each node tells its peers what is new, and then the digest of all that it knows. Two whose
+ * digests still differ exchange the sums of their buckets, and then the buckets that differ.
  */
 export class StatementExchange {
   readonly #context: MembershipContext
+  readonly #index = new StatementIndex()
   readonly #connected = new Set<NodeId>()
-  /** The digest of the statements that each peer was last sent since it connected. The same statements are not sent twice. */
-  readonly #lastSent = new Map<NodeId, string>()
-  /** The last pair of differing digests (this node's and the peer's) that was handled. */
-  readonly #compared = new Map<NodeId, string>()
+  /** For each peer since it connected: the last pair of differing digests (this node's and the peer's) that was answered. */
+  readonly #connections = new Map<NodeId, { compared?: string }>()
   /** The last digest of each peer, and when its first one came. */
-  readonly #heard = new Map<NodeId, { readonly digest: string; readonly sinceMs: number }>()
-  /** The digest that each peer was last told. */
-  readonly #announced = new Map<NodeId, string>()
+  readonly #heard = new Map<NodeId, PeerDigest & { readonly sinceMs: number }>()
   /** The news of each peer that are not stored yet. */
   readonly #arriving = new Map<NodeId, Set<Promise<void>>>()
-  /** The latest changes, oldest first: the digest before each, and the statements that it has brought. */
-  readonly #changes: { readonly before: string; readonly added: readonly string[] }[] = []
-  #computed: { readonly digest: string; readonly statements: readonly string[] } | undefined
 
   constructor(context: MembershipContext) {
     this.#context = context
   }
 
-  /** The digest of all statements that this node knows, in hexadecimal digits. */
-  get digest(): string {
-    const statements = this.#context.trust.statements()
-    const former = this.#computed
-    // The digest needs a sort of thousands of statements, so it is not computed for every message.
-    if (former?.statements.length === statements.length && statements.every((text, at) => text === former.statements[at]))
-      return former.digest
-    if (former !== undefined) {
-      const known = new Set(former.statements)
-      if (this.#changes.push({ before: former.digest, added: statements.filter((text) => !known.has(text)) }) > CHANGES_MAX)
-        this.#changes.shift()
-    }
-    this.#computed = { digest: digestOf(statements).toString('hex'), statements }
-    return this.#computed.digest
+  /** The sums of the buckets of all statements that this node knows. */
+  get sums(): Uint8Array {
+    return this.refresh().sums
   }
 
   receive(): readonly Disposable[] {
@@ -78,15 +57,15 @@ export class StatementExchange {
   }
 
   connected(peer: NodeId): void {
-    this.#forget(peer)
+    this.refresh()
+    this.#connections.delete(peer)
     this.#connected.add(peer)
     this.#announce(peer)
   }
 
   disconnected(peer: NodeId): void {
-    this.#forget(peer)
+    this.#connections.delete(peer)
     this.#heard.delete(peer)
-    this.#announced.delete(peer)
     this.#arriving.delete(peer)
     this.#connected.delete(peer)
   }
@@ -94,56 +73,59 @@ export class StatementExchange {
   /** Whether a peer has just connected, and its statements are not yet those of this node. */
   isCatchingUp(peer: NodeId): boolean {
     const heard = this.#heard.get(peer)
-    return heard !== undefined && this.#context.clock.monotonicMs() < heard.sinceMs + EXCHANGE_MS && heard.digest !== this.digest
+    if (heard === undefined || this.#context.clock.monotonicMs() >= heard.sinceMs + EXCHANGE_MS) return false
+    return heard.digest !== this.refresh().digestFor(heard)
   }
 
-  /** Call this when the trust store has new statements. */
-  changed(): void {
-    const mine = this.digest
+  /** Brings the index up to date with the trust store, and tells the peers if that has changed. */
+  refresh(): StatementIndex {
+    const index = this.#index
+    const added = index.update(this.#context.trust.statements())
+    if (added === undefined) return index
+    const lengthBytes = added.reduce((sum, text) => sum + text.length + 1, -1)
+    const news = lengthBytes > 0 && lengthBytes <= NEWS_BYTES_MAX ? Buffer.from(added.join('\n')) : undefined
     for (const peer of this.#connected) {
-      if (this.#announced.get(peer) === mine) continue
-      const theirs = this.#heard.get(peer)?.digest ?? mine
-      const news = Buffer.from((theirs === mine ? undefined : this.#newsSince(theirs))?.join('\n') ?? '')
-      if (news.length > 0 && news.length <= NEWS_BYTES_MAX) this.#context.transport.send(peer, NEWS_CHANNEL, news)
-      this.#announce(peer, mine)
+      const heard = this.#heard.get(peer)
+      if (news && heard && heard.digest !== index.digestFor(heard)) this.#context.transport.send(peer, NEWS_CHANNEL, news)
+      this.#announce(peer)
     }
+    return index
   }
 
   /** Compares the digest of a peer with that of this node, and sends the peer what it may lack. */
-  async compare(peer: NodeId, digest: Uint8Array): Promise<void> {
-    const theirs = Buffer.from(digest).toString('hex')
-    this.#heard.set(peer, { digest: theirs, sinceMs: this.#heard.get(peer)?.sinceMs ?? this.#context.clock.monotonicMs() })
+  async compare(peer: NodeId, message: Uint8Array): Promise<void> {
+    const theirs = readDigest(message)
+    if (theirs === undefined) return
+    const { digest, isFlat } = theirs
+    const former = this.#heard.get(peer)
+    this.#heard.set(peer, { digest, isFlat, sinceMs: former?.sinceMs ?? this.#context.clock.monotonicMs() })
+    // A peer of 3.4.0 has not understood the digest that it was greeted with.
+    if (isFlat && !former?.isFlat) {
+      this.refresh()
+      this.#announce(peer)
+    }
     const arriving = [...(this.#arriving.get(peer) ?? [])]
     if (arriving.length === 0) return this.#catchUp(peer, theirs)
-    const later = Promise.all(arriving).then(() => (this.#heard.get(peer)?.digest === theirs ? this.#catchUp(peer, theirs) : undefined))
+    const later = Promise.all(arriving).then(() => (this.#heard.get(peer)?.digest === digest ? this.#catchUp(peer, theirs) : undefined))
     await this.#context.tasks.add(peer, later)
   }
 
-  async #catchUp(peer: NodeId, theirs: string): Promise<void> {
-    const mine = this.digest
-    if (mine === theirs || this.#compared.get(peer) === `${mine} ${theirs}`) return
-    this.#compared.set(peer, `${mine} ${theirs}`)
-    const news = this.#newsSince(theirs)
-    // The digest follows the news. Ahead of them, it would make the peer send all of its own statements.
-    if (news !== undefined) return this.#send(peer, news).finally(() => this.#context.signal.aborted || this.#announce(peer))
-    // The peer may have more than this node, so it has to see the difference too.
-    this.#announce(peer)
-    if (this.#lastSent.get(peer) === mine) return
-    this.#lastSent.set(peer, mine)
-    await this.#send(peer, this.#context.trust.statements())
-  }
-
-  /** The statements that have come since this node had that digest. Undefined if it has not, or if it has only lost some since. */
-  #newsSince(digest: string): readonly string[] | undefined {
-    const first = this.#changes.findLastIndex(({ before }) => before === digest)
-    const added = new Set(first < 0 ? [] : this.#changes.slice(first).flatMap((change) => change.added))
-    const news = added.size === 0 ? [] : this.#context.trust.statements().filter((text) => added.has(text))
-    return news.length > 0 ? news : undefined
-  }
-
-  async #send(peer: NodeId, statements: readonly string[]): Promise<void> {
+  async #catchUp(peer: NodeId, theirs: PeerDigest): Promise<void> {
     const { signal, tasks, transport } = this.#context
-    await tasks.add(peer, transport.sendObject(peer, STATEMENTS_CHANNEL, Buffer.from(statements.join('\n')), { class: 'sync', signal }))
+    // Each peer answers a change with this digest. A further change is announced anyway, but a short-lived caller would miss it.
+    if (theirs.sums === undefined && theirs.digest === this.#index.digestFor(undefined)) return
+    const index = this.refresh()
+    const mine = index.digestFor(theirs)
+    if (mine === theirs.digest) return
+    const connection = this.#connections.get(peer) ?? {}
+    this.#connections.set(peer, connection)
+    // The peer may have more than this node, so it has to see the difference too.
+    if (connection.compared !== `${mine} ${theirs.digest}`)
+      transport.send(peer, STATE_CHANNEL, theirs.isFlat ? Buffer.from(mine, 'hex') : index.sums)
+    connection.compared = `${mine} ${theirs.digest}`
+    const unsent = index.takeUnsent(connection, theirs)
+    if (unsent.length > 0)
+      await tasks.add(peer, transport.sendObject(peer, STATEMENTS_CHANNEL, Buffer.from(unsent.join('\n')), { class: 'sync', signal }))
   }
 
   #receiveNews(peer: NodeId, news: Uint8Array): void {
@@ -160,22 +142,15 @@ export class StatementExchange {
 
   async #accept(peer: NodeId, text: string): Promise<void> {
     const statements = statementsIn(text)
-    const before = this.digest
     const { logger, signal } = this.#context
     const onFull = (error: unknown): void => logger.error({ peer, error }, 'new members and revocations wait until the disk has room')
     // The peer sends the same statements only once.
     const contradicting = await untilRoom(() => this.#context.trust.accept(statements), { signal, onFull })
     for (const error of contradicting) logger.debug({ peer, error }, 'a statement contradicts what is known')
-    if (this.digest !== before) this.changed()
+    this.refresh()
   }
 
-  #announce(peer: NodeId, digest = this.digest): void {
-    if (this.#connected.has(peer)) this.#announced.set(peer, digest)
-    this.#context.transport.send(peer, STATE_CHANNEL, Buffer.from(digest, 'hex'))
-  }
-
-  #forget(peer: NodeId): void {
-    this.#lastSent.delete(peer)
-    this.#compared.delete(peer)
+  #announce(peer: NodeId): void {
+    this.#context.transport.send(peer, STATE_CHANNEL, Buffer.from(this.#index.digestFor(this.#heard.get(peer)), 'hex'))
   }
 }

@@ -29,7 +29,7 @@ export interface MembershipOptions {
 
 /** The exchange of membership data. It goes on until it is disposed of. */
 export interface Membership extends AsyncDisposable {
-  /** A digest of all statements that this node knows. Two nodes with the same digest know the same. */
+  /** The sums of all statements that this node knows. A peer can tell from them at once which statements to send. */
   state(): Uint8Array
   /**
    * Resolves when the exchange with a peer has come to rest: everything that it sent and asked for was handled, and it has received
@@ -87,7 +87,7 @@ export async function keepMembership({
   }
   const changes = trust.statementChanges()[Symbol.asyncIterator]()
   const followTrust = async (): Promise<void> => {
-    for (let step = await changes.next(); !step.done; step = await changes.next()) exchange.changed()
+    for (let step = await changes.next(); !step.done; step = await changes.next()) exchange.refresh()
   }
   const receivers = [
     transport.receive(STATE_CHANNEL, ({ nodeId }, digest) => {
@@ -101,7 +101,7 @@ export async function keepMembership({
   await renewal.firstAttempt()
   return {
     enroll: (otherwise) => answerRenewals(context, issuer, otherwise),
-    state: () => Buffer.from(exchange.digest, 'hex'),
+    state: () => exchange.sums,
     isCatchingUp: (peer) => exchange.isCatchingUp(peer),
     settled: (peer) => tasks.idle(peer),
     async [Symbol.asyncDispose]() {

@@ -72,6 +72,29 @@ test('a late member finds the second holder through a node without the authority
   await vi.waitFor(() => expect(alive(b)).toContain('a'), POLL)
 })
 
+test('a renewal brings the authorities, the revocations, the changed rights of the member, and no other admission than that of its issuer', async () => {
+  const at = await clusterOf(-8 * DAY_MS, 'a', 'gone', 'other', 'holder')
+  const clock = offBy(-8 * DAY_MS)
+  using identity = await security.openIdentity(at('a'))
+  await security.enroll(at('op'), await identity.request(), { roles: ['edge'], clock })
+  await security.revokeMember(at('op'), 'gone')
+  await security.rotateAuthority(at('op'))
+  await security.acceptAuthority(at('holder'), await security.shareAuthority(at('op'), 'holder'))
+  using ofOp = await security.openTrustStore(at('op'))
+  using ofHolder = await security.openTrustStore(at('holder'))
+  await ofHolder.accept(ofOp.statements())
+  const holder = await start(at('holder'))
+  await core.renewCertificate(at('a'), holder.address)
+  using trust = await security.openTrustStore(at('a'))
+  expect(trust.authorities()).toEqual(ofOp.authorities())
+  expect(trust.list()).toMatchObject({
+    members: [{ nodeId: 'op' }, { nodeId: 'a', roles: ['edge'] }, { nodeId: 'holder' }],
+    revoked: [{ nodeId: 'gone' }],
+  })
+  await start(at('a'), { join: [holder.address] })
+  await vi.waitFor(() => expect(trust.statements().toSorted()).toEqual(ofHolder.statements().toSorted()), POLL)
+})
+
 test('a node that nobody renews says so in its log and in the health of its fleet', async () => {
   const at = await clusterOf(-6 * DAY_MS, 'a')
   const a = await start(at('a'))

@@ -1,5 +1,5 @@
 import { KeyedSerialQueue } from '@dwcp/base'
-import type { KeyId, Principal } from '@dwcp/interface'
+import type { KeyId, NodeId, Principal } from '@dwcp/interface'
 import { enroll, openAuthority, requestedBy } from '@dwcp/security'
 import type { MembershipContext } from './membership-transport.js'
 
@@ -37,7 +37,7 @@ export class CertificateIssuer {
     if (nodeId !== member.nodeId || keyId !== member.keyId)
       throw new TypeError('a node can request a certificate only for its own name and key')
     return this.#turns.run(keyId, async () => {
-      const { clock, directory, lifetimeMs, logger, trust } = this.#parts
+      const { clock, directory, identity, lifetimeMs, logger, trust } = this.#parts
       const authority = await openAuthority(directory, { clock })
       const revoked = trust.list().revoked.filter((one) => one.keyId === keyId)
       const newest = authority.issued().findLast((one) => one.keyId === keyId)
@@ -46,18 +46,32 @@ export class CertificateIssuer {
         newest === undefined ? revoked.length > 0 : newest.revoked !== undefined || revoked.some(({ serial }) => serial === newest.serial)
       )
         throw new TypeError('your last certificate was revoked: ask the operator for another')
+      const bundleOf = (certificate: string): string =>
+        authority.bundle(certificate, withAdmissionsOf([nodeId, identity.nodeId], trust.statements()))
       const last = this.#last.get(keyId)
       const nowMs = clock.nowMs()
       const sentMs = clock.monotonicMs()
       if (last !== undefined && last.notAfterMs === newest?.notAfterMs && nowMs >= last.freshMs[0] && nowMs < last.freshMs[1]) {
         if (sentMs - last.sentMs < RESEND_MS) throw new TypeError('your certificate is not due for renewal yet')
         this.#last.set(keyId, { ...last, sentMs })
-        return authority.bundle(last.certificate, trust.statements())
+        return bundleOf(last.certificate)
       }
       const { bundle, notAfterMs } = await enroll(directory, request, { lifetimeMs, clock })
-      this.#last.set(keyId, { certificate: JSON.parse(bundle).certificate, notAfterMs, freshMs: [nowMs, (nowMs + notAfterMs) / 2], sentMs })
+      const { certificate } = JSON.parse(bundle)
+      this.#last.set(keyId, { certificate, notAfterMs, freshMs: [nowMs, (nowMs + notAfterMs) / 2], sentMs })
       logger.info({ peer: nodeId }, 'the certificate of a member was renewed')
-      return bundle
+      return bundleOf(certificate)
     })
   }
+}
+
+/**
+ * Leaves out the admissions of all other nodes, which grow with the fleet and come from any peer. A member that was away for long may
+ * know no present one, so a bundle names its issuer too.
+ */
+function withAdmissionsOf(nodes: readonly NodeId[], statements: readonly string[]): readonly string[] {
+  return statements.filter((text) => {
+    const { kind, nodeId } = JSON.parse(Buffer.from(text.split('.')[1] ?? '', 'base64url').toString())
+    return kind !== 'admit' || nodes.includes(nodeId)
+  })
 }

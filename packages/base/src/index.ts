@@ -97,6 +97,7 @@ export { settleEach, valuesOf } from './settle-each.js'
 export { SharedAbort } from './shared-abort.js'
 export { isWeakSignature, verifySignature, verifySignatureAsync } from './signature.js'
 export { crowdDelayMs, every, everyWhile, type Pause, type Repetition, sleep, sleepUntilAborted, Wakeups } from './sleep.js'
+export { changedIds, entriesOf, SortedList } from './sorted-list.js'
 export {
   faultOfName,
   foldName,

@@ -69,6 +69,8 @@ export interface OwnershipLedger extends Ownership {
   known(workload: WorkloadId): Grant | undefined
   /** Returns all grants that this node knows, or only those of one owner. */
   allKnown(owner?: NodeId): readonly Grant[]
+  /** Grows whenever a known grant changes, so that what was worked out from the grants can be kept until then. */
+  readonly changeCount?: number
 }
 
 /** An {@link OwnershipLedger} that also records who keeps copies of a durable workload, so that one of these nodes can take it over. */

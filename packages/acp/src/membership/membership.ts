@@ -50,8 +50,8 @@ export interface Membership extends Roster, AsyncDisposable {
   /** A number that each start of a member draws anew. It also knows that of this member. */
   instanceOf?(id: NodeId): number | undefined
   /**
-   * Reports each new member, before anything is sent to it, and each change of state or profile. A member that is taken off the list
-   * is reported once more as `gone`; `member(id)` is then undefined.
+   * Reports each new member, before anything is sent to it, and each change of state, profile or instance. A member that is taken off
+   * the list is reported once more as `gone`; `member(id)` is then undefined.
    */
   onChange(listener: (member: Member) => void): Disposable
   /** Exchanges lists with a peer that the transport can reach by name, and keeps trying whenever that peer is no live member. */

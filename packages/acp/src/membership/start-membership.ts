@@ -273,11 +273,12 @@ class SwimMembership implements Membership {
   }
 
   #publish({ id, address, region, metadata, hasLeft, instance }: Claim, state: MemberState | 'unlisted'): void {
+    const hasRestarted = instance !== this.#instances.get(id)
     if (state === 'unlisted') this.#instances.delete(id)
     else this.#instances.set(id, instance)
     const member = { id, state: state === 'unlisted' ? 'gone' : state, address, region, metadata, hasLeft }
     if (state === 'unlisted') this.#members.delete(id)
-    else if (isDeepStrictEqual(member, this.#members.get(id))) return
+    else if (!hasRestarted && isDeepStrictEqual(member, this.#members.get(id))) return
     else this.#members.set(id, member)
     this.#list = undefined
     this.#listeners.emit(member)

@@ -188,6 +188,10 @@ class AgreedOwnership implements GroupOwnership {
     return (owner === undefined ? this.#records.records() : this.#records.ownedBy(owner)).map(grantOf)
   }
 
+  get changeCount(): number {
+    return this.#records.changeCount
+  }
+
   catchUp(): void {
     if (this.#isCatchingUp || !this.#store.isPaced?.()) return
     this.#isCatchingUp = true

@@ -4,6 +4,8 @@ import type { OwnershipRecord } from './record.js'
 
 /** The ownership records that a node knows. They may be outdated. */
 export abstract class LocalRecords {
+  /** Grows whenever a record changes. */
+  changeCount = 0
   readonly #watchers = new Map<WorkloadId, Set<() => void>>()
   readonly #durableWatchers = new Set<(workload: WorkloadId) => void>()
   /** A node asks for its own records many times a second, and they are few among many. */
@@ -35,12 +37,14 @@ export abstract class LocalRecords {
   }
 
   protected notify(workload: WorkloadId): void {
+    this.changeCount++
     this.#owned = undefined
     for (const watcher of [...(this.#watchers.get(workload) ?? [])]) watcher()
     if (this.get(workload)?.keepers !== undefined) for (const watcher of [...this.#durableWatchers]) watcher(workload)
   }
 
   protected notifyAll(): void {
+    this.changeCount++
     this.#owned = undefined
     const durable = this.records().flatMap(({ keepers, workload }) => (keepers === undefined ? [] : [workload]))
     for (const workload of new Set([...this.#watchers.keys(), ...durable])) this.notify(workload)

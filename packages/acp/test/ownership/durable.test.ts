@@ -33,6 +33,15 @@ describe.each([
   ['a group', inGroup],
   ['a store', inStore],
 ])('in %s', (_, open) => {
+  test('the count of changes grows with each grant, also of a workload that is not durable', async () => {
+    const [a] = await open()
+    const counts = [a.changeCount]
+    const grant = await a.create('w')
+    counts.push(a.changeCount)
+    await a.end(grant, 'over')
+    expect(new Set([...counts, a.changeCount]).size).toBe(3)
+  })
+
   test('only a keeper succeeds, and the former owner can change nothing after that', async () => {
     const [a, b, c] = await open()
     const isInUse = c.durableInUse()

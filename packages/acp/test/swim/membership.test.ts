@@ -190,3 +190,14 @@ it('wakes only once in an interval while nothing is awaited', () => {
   while (clock.next(endMs)) wakes++
   expect(wakes).toBe(10)
 })
+
+it('reports a member that has restarted with the same profile', async () => {
+  const { start, tell } = setUp()
+  const a = start('a', { tuning: { probeIntervalMs: 60_000 } })
+  const instances: unknown[] = []
+  a.onChange(({ id }) => instances.push(a.instanceOf?.(id)))
+  for (const instance of [1, 2]) {
+    await tell('x', [{ ...CLAIM, id: 'x', incarnation: CLAIM.incarnation + instance, instance }])
+    await eventually(() => expect(instances.at(-1)).toBe(instance))
+  }
+})

@@ -6,6 +6,8 @@ import { workloadTexts } from '../terminal/workload-text.js'
 
 /** Changes of a fleet come in bursts, and listing a large one takes time. */
 const COLLECT_MS = 50
+/** The fleet drops changes for a reader that is over a thousand behind, so after a longer burst than this all nodes are read. */
+const BURST_MAX = 1000
 
 /** Logs what happens to a node's workloads, links and flags, and to the other nodes of its fleet, until `signal` aborts. */
 export async function logChanges(node: DwcpNode, log: NodeLog, signal: AbortSignal): Promise<void> {
@@ -53,8 +55,8 @@ async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortS
   const states = new Map<string, FleetMember['state']>()
   const ranOn = (gone: string): readonly string[] =>
     (fleet.workloadsOfGone?.() ?? []).flatMap(({ id, node }) => (node === gone ? [id] : [])).toSorted()
-  const look = (): void => {
-    for (const { id, isSelf, state } of fleet.nodes()) {
+  const look = (members: readonly FleetMember[]): void => {
+    for (const { id, isSelf, state } of members) {
       const before = states.get(id)
       states.set(id, state)
       if (isSelf || state === before) continue
@@ -64,14 +66,19 @@ async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortS
     }
   }
   const changes = fleet.changes({ signal })
-  look()
+  look(fleet.nodes())
+  const changed: string[] = []
+  let count = 0
   let timer: NodeJS.Timeout | undefined
   try {
-    for await (const { kind } of changes) {
-      if (kind !== 'nodes' || timer !== undefined) continue
-      timer = setTimeout(() => {
+    for await (const { kind, node } of changes) {
+      if (kind === 'nodes') changed.push(node)
+      count++
+      timer ??= setTimeout(() => {
+        const nodes = [...new Set(changed.splice(0))].sort()
+        look(count > BURST_MAX ? fleet.nodes() : nodes.flatMap((id) => fleet.nodes(id)))
         timer = undefined
-        look()
+        count = 0
       }, COLLECT_MS)
     }
   } finally {

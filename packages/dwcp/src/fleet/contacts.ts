@@ -11,7 +11,7 @@ interface ContactParts {
   readonly network: Network
   /** The nodes that the former process knew. */
   readonly formerNodes: readonly NodeId[]
-  readonly view: Pick<FleetView, 'alive' | 'isAlive' | 'members' | 'until'>
+  readonly view: Pick<FleetView, 'count' | 'isAlive' | 'until'>
   readonly clock: Clock
   readonly logger: Logger
   readonly signal: AbortSignal
@@ -42,7 +42,7 @@ export function chooseFormerContacts(formerNodes: readonly NodeId[]): readonly N
 export async function dialFormerContacts(contacts: readonly NodeId[], parts: ContactParts): Promise<void> {
   const { clock, formerNodes, network, signal, view } = parts
   if (formerNodes.length <= SMALL_FLEET) {
-    if (view.alive().length === 0) for (const peer of contacts) network.greetings.dial(peer)
+    if (view.count('alive') === 0) for (const peer of contacts) network.greetings.dial(peer)
     return
   }
   for (const peer of contacts) {
@@ -103,7 +103,7 @@ async function measureIfSmall(seed: NodeId, { formerNodes, network, view }: Cont
   // After a restart of all, the seed knows few members yet.
   if (formerNodes.length > SMALL_FLEET) return
   await view.until(() => view.isAlive(seed), MAX_PAUSE_MS)
-  if (view.isAlive(seed) && view.members().length <= SMALL_FLEET) network.links.use(seed, 'joining')
+  if (view.isAlive(seed) && view.count() <= SMALL_FLEET) network.links.use(seed, 'joining')
 }
 
 /** Such a link is measured only when work uses it. The probes of all laptops that join at once would fill the memory of their relay. */

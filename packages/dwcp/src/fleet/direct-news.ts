@@ -82,7 +82,7 @@ export class DirectNews {
   /** Asks the leader what gossip has yet to bring. It never rejects, and waits only a moment for a leader that is silent. */
   async refresh(): Promise<void> {
     const { clock, early, view } = this.#parts
-    if (!early.isInUse || view.members().length <= SMALL_FLEET) return
+    if (!early.isInUse || view.count() <= SMALL_FLEET) return
     const nowMs = clock.monotonicMs()
     if (this.#asked === undefined || (this.#asked.isOver && nowMs >= this.#asked.atMs + RETRY_MS)) {
       const end = (): void => void (asked.isOver = true)
@@ -95,7 +95,7 @@ export class DirectNews {
 
   async #ask(): Promise<void> {
     const { calls, domains, early, group, view } = this.#parts
-    const leader = group?.status().leader ?? view.alive().find((node) => view.membersLedBy(node) !== undefined)
+    const leader = group?.status().leader ?? view.leaders()[0]
     if (leader === undefined || !view.isAlive(leader)) return
     for (let count = NEWS_PAGE; count === NEWS_PAGE;) {
       const position = this.#heard?.leader === leader ? this.#heard.position : 0
@@ -125,6 +125,6 @@ export class DirectNews {
   #isLarge(): boolean {
     const { group, view } = this.#parts
     if (group === undefined || group.status().protocol !== 'raft' || !isLargeGroup(group)) return false
-    return view.members().length > SMALL_FLEET
+    return view.count() > SMALL_FLEET
   }
 }

@@ -5,8 +5,14 @@ const durable = { condition: 'running' }
 const row = (node: string, epoch: number) => ({ id: 'store', node, epoch, state: 'running', durable })
 
 function listed(rows: readonly object[], isInGroup: boolean): readonly string[] {
-  const view = { workloads: () => rows, metadata: () => ({ isInGroup }), isAlive: () => true }
-  const parts = { view, self: 'a', hasGroup: true, ownership: { known: () => ({ epoch: 2 }) }, migrator: { arrival: () => undefined } }
+  const view = { workloads: () => rows, publishedAs: () => rows, metadata: () => ({ isInGroup }), isAlive: () => true }
+  const parts = {
+    view,
+    self: 'a',
+    hasGroup: true,
+    ownership: { known: () => ({ epoch: 2 }) },
+    migrator: { arrival: () => undefined, isBusy: () => false },
+  }
   const statuses = new FleetStatuses({ ...parts, table: { status: () => ({ state: 'running', status: 'running' }) } } as never)
   return statuses.published().map(({ node }) => node)
 }

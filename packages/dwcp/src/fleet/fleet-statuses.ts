@@ -1,4 +1,4 @@
-import { withoutUndefined } from '@dwcp/base'
+import { changedIds, entriesOf, SortedList, withoutUndefined } from '@dwcp/base'
 import { decodeEnding, type Grant, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface/internal'
 import type { Migrator } from '@dwcp/migration'
 import type { Rulebook } from '../rulebook.js'
@@ -17,7 +17,7 @@ interface StatusParts {
   /** The life of that copy. */
   readonly lifeOf: (workload: WorkloadId) => string | undefined
   readonly off: () => readonly OffWorkloadStatus[]
-  readonly migrator: Pick<Migrator, 'arrival'>
+  readonly migrator: Pick<Migrator, 'arrival' | 'isBusy'>
   readonly ownership: OwnershipLedger
   readonly rules: Pick<Rulebook, 'lost'>
   readonly table: WorkloadTable
@@ -30,6 +30,11 @@ interface StatusParts {
  */
 export class FleetStatuses {
   readonly #parts: StatusParts
+  readonly #published = new SortedList((workload) => this.#publishedAs(workload))
+  /** The view's list and the grants' count of changes when `published` was last called. */
+  #seen: { readonly workloads: readonly PublishedWorkload[]; readonly changeCount?: number | undefined } = { workloads: [] }
+  /** The names whose statuses also follow from what has no event here. Their entries are made again each time. */
+  readonly #unsettled = new Set<WorkloadId>()
 
   constructor(parts: StatusParts) {
     this.#parts = parts
@@ -78,18 +83,44 @@ export class FleetStatuses {
     })
   }
 
-  /** The workloads of all nodes that are not gone. A frozen owner cannot withdraw its record, so that is left out after a failover. */
+  /** The workloads of all nodes that are not gone. An entry that no change has concerned is mostly the same object as before. */
   published(): readonly FleetWorkload[] {
+    const { hasGroup, migrator, ownership, view } = this.#parts
+    const former = this.#seen
+    const workloads = view.workloads()
+    const { changeCount } = ownership
+    const due = changedIds(former.workloads, workloads).union(this.#unsettled)
+    if (migrator.isBusy() || (hasGroup && (changeCount === undefined || changeCount !== former.changeCount)))
+      for (const one of workloads) if (!this.#isUndisputed(one)) due.add(one.id)
+    this.#seen = { workloads, changeCount }
+    for (const id of due) this.#published.mark(id)
+    return this.#published.all()
+  }
+
+  /** Whether neither the group nor a migration to this node says anything else about a workload than its node does. */
+  #isUndisputed({ epoch, id, node }: PublishedWorkload): boolean {
+    const { hasGroup, migrator, ownership } = this.#parts
+    const grant = hasGroup ? ownership.known(id) : undefined
+    const isAgreed = grant === undefined || (grant.owner === node && grant.epoch === epoch && grant.ended === undefined)
+    return isAgreed && migrator.arrival(id) === undefined
+  }
+
+  /** A frozen owner cannot withdraw its record, so that is left out after a failover. */
+  #publishedAs(workload: WorkloadId): readonly FleetWorkload[] {
     const { hasGroup, ownership, self, view } = this.#parts
-    const all = view.workloads()
-    const epochs = new Map(all.flatMap(({ epoch, id }) => (ownership.known(id)?.epoch === epoch ? [[id, epoch]] : [])))
-    const isReplaced = ({ durable, epoch, id, node }: PublishedWorkload): boolean =>
-      hasGroup && durable !== undefined && node !== self && epoch < (epochs.get(id) ?? 0) && view.metadata(node)?.isInGroup === true
+    const all = entriesOf(this.#seen.workloads, workload)
+    const isSettled = (one: PublishedWorkload): boolean =>
+      one.node !== self && this.#isUndisputed(one) && view.publishedAs(workload).every(({ node }) => node === one.node)
+    if (all.every(isSettled)) this.#unsettled.delete(workload)
+    else this.#unsettled.add(workload)
+    const grant = hasGroup ? ownership.known(workload) : undefined
+    const isInGroup = (node: NodeId): boolean => view.metadata(node)?.isInGroup === true
+    const current = all.filter(({ epoch }) => epoch === grant?.epoch)
+    const isReplaced = ({ durable, epoch, node }: PublishedWorkload): boolean =>
+      durable !== undefined && node !== self && current.some((one) => one.epoch > epoch) && isInGroup(node)
     // A former owner that restarts beside its guest lists that with the group's epoch, until it has ended it.
-    const isOwners = ({ epoch, id, node }: PublishedWorkload): boolean => ownership.known(id)?.owner === node && epochs.get(id) === epoch
-    const owned = new Set(hasGroup ? all.filter(isOwners).map(({ id }) => id) : [])
     const isDouble = (one: PublishedWorkload): boolean =>
-      owned.has(one.id) && epochs.get(one.id) === one.epoch && !isOwners(one) && view.metadata(one.node)?.isInGroup === true
+      current.includes(one) && one.node !== grant?.owner && current.some(({ node }) => node === grant?.owner) && isInGroup(one.node)
     const listed = all.filter((one) => !isReplaced(one) && !isDouble(one)).map((one) => ({ ...one, status: this.#statusOf(one) }))
     // The group knows of an end before its node has withdrawn the record, as after a restart.
     return listed.filter(({ status }) => status !== 'ended')

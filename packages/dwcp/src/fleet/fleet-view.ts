@@ -1,7 +1,7 @@
 import type { Member, Membership } from '@dwcp/acp/swim'
 import type { OwnedMap } from '@dwcp/ass'
-import { Notifier, readAddress, withoutUndefined } from '@dwcp/base'
-import { type Clock, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface/internal'
+import { Notifier, readAddress, SortedList, withoutUndefined } from '@dwcp/base'
+import { type Clock, type MemberState, type NodeId, uidOfDisks, type WorkloadId } from '@dwcp/interface/internal'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
@@ -46,6 +46,12 @@ export class FleetView implements Disposable {
   /** A node whose disk takes no writes cannot publish records. It says so in its membership record, which needs no disk. */
   readonly #faults = new Map<NodeId, DiskFault>()
   readonly #starved = new Set<NodeId>()
+  /** The other members by their states. */
+  readonly #byState = { alive: new Set<NodeId>(), suspect: new Set<NodeId>(), gone: new Set<NodeId>() }
+  readonly #nodes = new SortedList((node) => this.named(node))
+  readonly #workloads = new SortedList((workload) => this.#listedAs(workload))
+  /** The records of this node's workloads when the list was last read. */
+  #ownWorkloads: FleetRecords = new Map()
   readonly #listeners: readonly Disposable[]
   readonly #changed = new Notifier()
   #isClosed = false
@@ -56,11 +62,11 @@ export class FleetView implements Disposable {
     this.#parts = parts
     this.#self = parts.network.transport.self
     for (const entry of records.entries()) this.#store(entry)
-    for (const { id } of parts.membership.members()) this.#noteFault(id)
+    for (const { id } of parts.membership.members()) this.#noteMember(id)
     this.#listeners = [
       records.onChange((entry) => this.#store(entry)),
       parts.membership.onChange(({ id }) => {
-        this.#noteFault(id)
+        this.#noteMember(id)
         this.report('nodes', id)
         // The records of a node count only while it is not gone.
         if ([...this.#lists.values()].some((list) => list.has(id))) for (const kind of ['workloads', 'links']) this.report(kind, id)
@@ -68,28 +74,25 @@ export class FleetView implements Disposable {
     ]
   }
 
+  /** An entry stays the same object until something about its node changes. That of this node is new each time. */
   nodes(): readonly FleetMember[] {
-    const { domains, membership, network, ownMetadata, ownRecords } = this.#parts
-    const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
-    const { address } = network.advertised
-    nodes.set(this.#self, {
-      id: this.#self,
-      address,
-      state: 'alive',
-      isSelf: true,
-      gossips: true,
-      ...profileOf(ownMetadata()),
-      ...traitsIn(ownRecords('traits').get('traits'), ownMetadata()),
-      reputation: 1,
-    })
-    return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
+    const { domains, network, reputation } = this.#parts
+    // No event tells of these, and a suspicion fades with time.
+    for (const { domain, id, isSelf, mode, reputation: score } of this.#nodes.all())
+      if (!isSelf && (mode !== network.links.knownMode(id) || domain !== domains.of(id) || score !== reputation.score(id))) this.#nodes.mark(id)
+    this.#nodes.mark(this.#self)
+    return this.#nodes.all()
   }
 
-  /** The entry of `nodes` for one node. For another node, its cost does not grow with the fleet. */
+  /** The entry of `nodes` for one node. */
   named(node: NodeId): readonly FleetMember[] {
-    if (node === this.#self) return this.nodes().filter(({ isSelf }) => isSelf)
-    const member = this.member(node)
+    const member = node === this.#self ? this.#describeSelf() : this.member(node)
     return member === undefined ? [] : [{ ...member, ...withoutUndefined({ domain: this.#parts.domains.of(node) }) }]
+  }
+
+  /** How many of the other members are in a state, or are listed at all. */
+  count(state?: MemberState): number {
+    return state === undefined ? this.count('alive') + this.count('suspect') + this.count('gone') : this.#byState[state].size
   }
 
   /** Another node that takes part in gossip. Unlike `nodes`, this does not ask for this node's records, so those may use it. */
@@ -98,12 +101,12 @@ export class FleetView implements Disposable {
     return member && this.#describe(member)
   }
 
+  /** An entry stays the same object until something about a workload of its name changes. Those of this node are new each time. */
   workloads(): readonly PublishedWorkload[] {
-    const all = this.#liveRecords('workloads').flatMap(([node, record]) => this.#workloadIn(record, node))
-    // The target of a migration may be heard before its source.
-    const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
-    const listed = all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch)
-    return this.#corrected(listed).toSorted(byId)
+    const former = this.#ownWorkloads
+    this.#ownWorkloads = this.#parts.ownRecords('workloads')
+    for (const key of [...former.keys(), ...this.#ownWorkloads.keys()]) this.#markWorkload(key)
+    return this.#workloads.all()
   }
 
   /** What the other nodes that are not gone have published. During a migration, two may list the same workload. */
@@ -168,6 +171,11 @@ export class FleetView implements Disposable {
     return record && 'warnings' in record ? record.unloaded?.find(({ id }) => id === workload)?.uid : undefined
   }
 
+  /** The other nodes that are alive and say that they lead a group. */
+  leaders(): readonly NodeId[] {
+    return [...(this.#lists.get('members')?.keys() ?? [])].filter((node) => this.membersLedBy(node) !== undefined)
+  }
+
   /** The members of the group that another node leads. Undefined unless it is alive and leads one. */
   membersLedBy(node: NodeId): readonly NodeId[] | undefined {
     const record = this.#record(node, 'members')
@@ -197,8 +205,7 @@ export class FleetView implements Disposable {
 
   /** What other nodes have published under the name of a workload, whether these are gone or not. */
   publishedAs(workload: WorkloadId): readonly PublishedWorkload[] {
-    const key = `workloads/${workload}`
-    return this.#corrected([...(this.#publishers.get(key) ?? [])].flatMap((node) => this.#workloadIn(this.#record(node, key), node)))
+    return this.#corrected(this.#recordedAs(workload))
   }
 
   /** What the other nodes that are not gone have published under the name of a workload. */
@@ -294,6 +301,8 @@ export class FleetView implements Disposable {
       if (result.success) this.#publishers.set(key, publishers.add(owner))
       else if (publishers.delete(owner) && publishers.size === 0) this.#publishers.delete(key)
     }
+    if (key === 'traits') this.#nodes.mark(owner)
+    this.#markWorkload(key)
     this.report(key, owner)
   }
 
@@ -306,12 +315,36 @@ export class FleetView implements Disposable {
     return { ...record, unloaded }
   }
 
-  #noteFault(node: NodeId): void {
+  #noteMember(node: NodeId): void {
+    const { state } = this.#parts.membership.member(node) ?? {}
+    for (const nodes of Object.values(this.#byState)) nodes.delete(node)
+    if (state !== undefined) this.#byState[state].add(node)
     const { disk: fault, isStarved } = (node === this.#self ? undefined : this.metadata(node)) ?? {}
     if (isStarved) this.#starved.add(node)
     else this.#starved.delete(node)
     if (fault === undefined) this.#faults.delete(node)
     else this.#faults.set(node, fault)
+    this.#nodes.mark(node)
+    for (const key of this.#lists.get('workloads')?.get(node)?.keys() ?? []) this.#markWorkload(key)
+  }
+
+  /** Marks the workload that the record of that key bears on, if there is one. */
+  #markWorkload(key: string): void {
+    const list = listOf(key)
+    if (list === 'workloads' || list === 'disks') this.#workloads.mark(key.slice(list.length + 1))
+  }
+
+  /** The entries of `workloads` with one name. */
+  #listedAs(workload: WorkloadId): readonly PublishedWorkload[] {
+    const own = this.#workloadIn(this.#ownWorkloads.get(`workloads/${workload}`), this.#self)
+    const all = [...own, ...this.#recordedAs(workload).filter(({ id, node }) => id === workload && this.isMember(node))]
+    // The target of a migration may be heard before its source.
+    return this.#corrected(all.filter(({ epoch, node }) => !all.some((other) => other.from === node && other.epoch >= epoch)))
+  }
+
+  #recordedAs(workload: WorkloadId): readonly PublishedWorkload[] {
+    const key = `workloads/${workload}`
+    return [...(this.#publishers.get(key) ?? [])].flatMap((node) => this.#workloadIn(this.#record(node, key), node))
   }
 
   /** Corrects what such nodes have published last: their durable workloads have been taken over, or answer nothing. */
@@ -335,6 +368,7 @@ export class FleetView implements Disposable {
     const source = this.#lists.get('workloads')?.get(arrived.workload.from ?? '')
     const left = source?.get(key)
     if (left !== undefined && 'workload' in left && left.workload.epoch < arrived.workload.epoch) source?.delete(key)
+    this.#markWorkload(key)
   }
 
   /** The workloads that other nodes have published, whether these are gone or not. */
@@ -365,6 +399,21 @@ export class FleetView implements Disposable {
   #liveRecords(list: string): readonly (readonly [NodeId, FleetRecord])[] {
     const own = [...this.#parts.ownRecords(list).values()].map((record) => [this.#self, record] as const)
     return [...own, ...this.#ofOthers(list, (node) => this.isMember(node))]
+  }
+
+  #describeSelf(): FleetMember {
+    const { network, ownMetadata, ownRecords } = this.#parts
+    const metadata = ownMetadata()
+    return {
+      id: this.#self,
+      address: network.advertised.address,
+      state: 'alive',
+      isSelf: true,
+      gossips: true,
+      ...profileOf(metadata),
+      ...traitsIn(ownRecords('traits').get('traits'), metadata),
+      reputation: 1,
+    }
   }
 
   #describe({ id, address, state, metadata }: Member): FleetMember {
@@ -406,5 +455,3 @@ function oncePerPair<Pair extends { readonly from: NodeId; readonly to: NodeId }
   }
   return [...once].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, pair]) => pair)
 }
-
-const byId = (one: { readonly id: string }, other: { readonly id: string }): number => Number(one.id > other.id) - Number(one.id < other.id)

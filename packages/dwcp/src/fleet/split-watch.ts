@@ -34,7 +34,8 @@ export function watchSplits({ clock, group, recoveries, view }: SplitParts): Fin
   }
   recoveries.returns.follow((node) => see(node, 'was given up as lost, and still runs'))
   return () => {
-    if (group.status().role === 'leader') for (const node of view.alive().filter(isRival)) see(node, 'leads a second group of this cluster')
+    if (group.status().role === 'leader')
+      for (const node of view.leaders().filter(isRival)) see(node, 'leads a second group of this cluster')
     for (const [node, { lastMs }] of signs) if (clock.monotonicMs() - lastMs > SIGN_MS) signs.delete(node)
     return [...signs]
       .filter(([, { firstMs, lastMs }]) => lastMs - firstMs >= GRACE_MS)

@@ -48,7 +48,7 @@ export class HostShutdown {
     migrator.cancelArrivals(this.#reason)
     const mayMove = (id: WorkloadId): boolean => only === undefined || (only === 'durable' && table.isDurable(id))
     for (const machine of this.#machines()) if (!mayMove(machine.id)) this.#begin(machine, over.signal)
-    if (group !== undefined && view.alive().length > 0 && view.workloads().some(({ outlivesNode }) => outlivesNode))
+    if (group !== undefined && view.count('alive') > 0 && view.workloads().some(({ outlivesNode }) => outlivesNode))
       await sleepUntilAborted(clock, SKEW_MS, over.signal)
     const drainEndMs = clock.monotonicMs() + timeoutMs
     const report = await drain()

@@ -107,7 +107,7 @@ export class Mover {
   async peerAt(to: NodeId | Address, signal: AbortSignal | undefined): Promise<NodeId> {
     const { network, view } = this.#parts
     // A node without gossip may be known only from what another member has published.
-    const listed = typeof to === 'string' && network.peers.lookup(to).length === 0 ? view.nodes().find(({ id }) => id === to) : undefined
+    const listed = typeof to === 'string' && network.peers.lookup(to).length === 0 ? view.named(to)[0] : undefined
     if (listed?.address && !listed.isSelf) network.peers.set(listed.id, listed.address)
     if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return to
     if (typeof to === 'string' && !to.includes(':')) {

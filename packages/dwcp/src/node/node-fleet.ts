@@ -434,7 +434,7 @@ async function joinFleet(
   const isHopeless = ({ peer }: JoinAnswer): boolean =>
     peer === undefined || (greetings.fleets.has(peer) && greetings.fleets.get(peer) !== fleet)
   await view.until(
-    () => view.alive().length > 0 || (answers.size === seeds.length && [...answers.values()].every(isHopeless)),
+    () => view.count('alive') > 0 || (answers.size === seeds.length && [...answers.values()].every(isHopeless)),
     JOIN_WAIT_MS,
   )
   void dialFormerContacts(previousContacts.filter(isOther), parts)

@@ -308,8 +308,7 @@ async function openParts(
   const voting = {
     group: group?.group,
     cluster: options.group?.cluster ?? 'dwcp',
-    isReady: (peer: NodeId) =>
-      fleet.view.metadata(peer)?.isInGroup === true && node.fleet.nodes().some((one) => one.id === peer && one.state === 'alive'),
+    isReady: (peer: NodeId) => fleet.view.metadata(peer)?.isInGroup === true && node.fleet.nodes(peer)[0]?.state === 'alive',
     addVoter: (peer: NodeId, signal: AbortSignal) => operations.call('group.reconfigure', { add: [peer] }, { signal, user: `node:${id}` }),
   }
   if (options.membership !== undefined)

@@ -118,7 +118,7 @@ export class Starter {
       return node === this.#self ? this.#runHere(await this.#inspectOrRefuse(launch), true, signal) : this.#runThere(node, launch, signal)
     }
     if (this.#parts.scheduler.isAuto(on)) return this.#parts.scheduler.onBestNode(launch, new Map(), runOn)
-    const member = view.nodes().find((node) => node.id === on)
+    const [member] = view.named(on)
     if (member === undefined) throw this.#parts.scheduler.unknownNode(on)
     const why = whyUnfit(member) ?? whyUnable(member.kinds, launch.needs)
     if (why !== undefined) throw noRoom(workload, { [on]: why })

@@ -216,7 +216,7 @@ async function waitForLinks(names: readonly string[], context: OperationContext)
   } catch (error) {
     if (!late.aborted) throw error
     const { members, protocol } = node.group.status()
-    const address = writeAddress(node.fleet.nodes().find(({ isSelf }) => isSelf)?.address ?? node.address)
+    const address = writeAddress(node.fleet.nodes(node.id)[0]?.address ?? node.address)
     const how =
       protocol === 'pbft'
         ? `--group ${members.incoming.join(',')} --protocol pbft --join ${address}`

@@ -218,7 +218,7 @@ export class WantedMachines {
   async #inform(formerNodes: readonly NodeId[]): Promise<void> {
     const { clock, closing, group, rules, self, view } = this.#parts
     const others = formerNodes.filter((node) => node !== self)
-    const haveAnswered = (): boolean => others.every((node) => view.isAlive(node)) || (group !== undefined && view.alive().length > 0)
+    const haveAnswered = (): boolean => others.every((node) => view.isAlive(node)) || (group !== undefined && view.count('alive') > 0)
     await unlessAborted(closing, Promise.resolve(group?.recovered))
     // Repeats until the group has answered, or the node closes.
     while (

@@ -120,7 +120,7 @@ export class JobSearch {
     if (node === context.options.id || view.isMember(node)) return false
     if (view.member(node) === undefined && context.clock.monotonicMs() - this.#startedMs < STARTED_MS) return false
     if (context.group !== undefined) return context.group.group.status().leader !== undefined
-    return 2 * (view.alive().length + 1) >= view.members().length + 1
+    return 2 * (view.count('alive') + 1) >= view.count() + 1
   }
 
   /** Tries once to end a job that no process carries out any more. Never rejects. */
@@ -153,7 +153,7 @@ export class JobSearch {
     const { context, fleet, node } = this.#parts
     const { clock, closing, jobs, network } = context
     if (jobs.get(id)?.node === node.id && network.peers.nodes().length > 0)
-      await fleet.view.until(() => fleet.view.alive().length > 0, Math.max(0, this.#startedMs + REJOIN_MS - clock.monotonicMs()))
+      await fleet.view.until(() => fleet.view.count('alive') > 0, Math.max(0, this.#startedMs + REJOIN_MS - clock.monotonicMs()))
     await this.survey(id)
     // A node that is back may prove what others could only call interrupted.
     const openRecord = (): JobRecord | undefined => {

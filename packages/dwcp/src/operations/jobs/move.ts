@@ -42,7 +42,7 @@ export async function move(
     if (to.includes(':')) await note({ to })
     const leaving = targets.migrate(workload, to, order)
     if (leaving !== undefined) return leaving
-    if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw unknownScheme(node.id, to) ?? scheduler.unknownNode(to)
+    if (to !== 'auto' && view.named(to).length === 0) throw unknownScheme(node.id, to) ?? scheduler.unknownNode(to)
   }
   const target = beyond === 'addresses' && to.includes(':') ? parseAddress(to) : to
   if (prepare) return node.migrate(workload, target, { ...options, prepare })

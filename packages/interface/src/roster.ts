@@ -15,6 +15,8 @@ export interface RosterEntry {
 export interface Roster {
   /** Returns the same array until something changes. */
   members(): readonly RosterEntry[]
+  /** Gives one member. With it, each change must be reported by `onChange`, and costs the same in any fleet. */
+  member?(id: NodeId): RosterEntry | undefined
   onChange(listener: (member: RosterEntry) => void): Disposable
   /** The few members to which this node stays connected anyway. Together they connect the fleet. It is the same array until they change. */
   neighbours?(): readonly NodeId[]

@@ -14,8 +14,8 @@ const DIALLING_ROUNDS = { small: 24, large: 120 }
 export class PeerView {
   readonly #random: Random
   readonly #neighbours: () => readonly NodeId[] | undefined
-  #members = new Map<NodeId, RosterEntry>()
-  #present: NodeId[] = []
+  readonly #members = new Map<NodeId, RosterEntry>()
+  readonly #present: NodeId[] = []
   #peers: NodeId[] = []
   readonly #lots = new Map<NodeId, number>()
 
@@ -60,13 +60,25 @@ export class PeerView {
     return (this.#members.get(id)?.state ?? 'gone') !== 'gone'
   }
 
-  /** Returns the members that are alive now and were not before. */
-  update(members: readonly RosterEntry[]): NodeId[] {
-    const appeared = members.filter(({ id, state }) => state === 'alive' && this.member(id)?.state !== 'alive').map(({ id }) => id)
-    this.#members = new Map(members.map((member) => [member.id, member]))
-    this.#present = [...this.#members.keys()].filter((id) => this.isPresent(id))
+  /** The members, also those that are gone. */
+  listed(): Iterable<NodeId> {
+    return this.#members.keys()
+  }
+
+  /**
+   * Takes the members that have changed, and the names of those that are no longer listed.
+   * @returns the members that are alive now and were not before
+   */
+  update(changed: readonly RosterEntry[], unlisted: readonly NodeId[] = []): NodeId[] {
+    const appeared = changed.filter(({ id, state }) => state === 'alive' && this.member(id)?.state !== 'alive').map(({ id }) => id)
+    const come = changed.filter(({ id, state }) => state !== 'gone' && !this.isPresent(id)).map(({ id }) => id)
+    const left = [...changed.flatMap(({ id, state }) => (state === 'gone' ? [id] : [])), ...unlisted].filter((id) => this.isPresent(id))
+    for (const member of changed) this.#members.set(member.id, member)
+    for (const id of unlisted) this.#members.delete(id)
+    for (const id of come) this.#present.push(id)
+    for (const id of left) this.#present.splice(this.#present.indexOf(id), 1)
     if (this.#neighbours() !== undefined) {
-      this.#drawLots()
+      this.#drawLots(come, left)
       return appeared
     }
     const size = viewSize(this.#present.length)
@@ -87,10 +99,11 @@ export class PeerView {
   }
 
   /** Each member keeps its lot. Keeping the first peers instead would put the node that everybody has joined into every view. */
-  #drawLots(): void {
-    for (const id of this.#lots.keys()) if (!this.isPresent(id)) this.#lots.delete(id)
+  #drawLots(come: readonly NodeId[], left: readonly NodeId[]): void {
+    for (const id of left) this.#lots.delete(id)
     const least: (readonly [NodeId, number])[] = []
-    for (const id of this.#present) {
+    // The others have lost against the peers, and get another chance only when one of these leaves.
+    for (const id of left.some((one) => this.#peers.includes(one)) ? this.#present : [...this.#peers, ...come]) {
       const lot = this.#lots.get(id) ?? this.#random.uint32()
       this.#lots.set(id, lot)
       if (lot >= (least[DRAWN_BESIDES_NEIGHBOURS - 1]?.[1] ?? Infinity)) continue

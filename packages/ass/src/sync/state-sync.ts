@@ -60,6 +60,8 @@ export class StateSync {
   readonly #closed = new SharedAbort()
   readonly #signing = new SerialQueue()
   #members: unknown
+  /** The members that have changed since the roster was last read. */
+  readonly #changed = new Set<NodeId>()
   #queuedSeal: Promise<void> | undefined
   #sealTimer: Disposable | undefined
   #sealedAtMs = -Infinity
@@ -80,7 +82,10 @@ export class StateSync {
     this.#core = new SyncCore(replica, this.#host(), { self: transport.self, fleet, region, tuning: this.#tuning })
     this.#channel = new SyncChannel(transport, this.#core)
     // Many members may change at once, and the roster is read only once for them.
-    const subscription = roster.onChange(() => queueMicrotask(() => this.#readRoster()))
+    const subscription = roster.onChange((member) => {
+      if (roster.member !== undefined) this.#changed.add(member.id)
+      queueMicrotask(() => this.#readRoster())
+    })
     const deletions = replica.onRecord(() => replica.deadRatio - this.#keptDeadRatio > DEAD_RATIO_WORTH_COMPACTING && this.makeRoom())
     this.#resources.add(this.#core).add(this.#channel).add(subscription).add(deletions)
     this.#readRoster()
@@ -175,8 +180,21 @@ export class StateSync {
   }
 
   #readRoster(): void {
+    const { roster } = this.#options
+    const changed = [...this.#changed]
+    this.#changed.clear()
+    if (this.#closed.signal.aborted) return
+    if (roster.member === undefined || this.#members === undefined) this.#readAllMembers()
+    else if (changed.length > 0)
+      this.#core.changeMembers(
+        changed.flatMap((id) => roster.member?.(id) ?? []),
+        changed.filter((id) => roster.member?.(id) === undefined),
+      )
+  }
+
+  #readAllMembers(): void {
     const members = this.#options.roster.members()
-    if (members === this.#members || this.#closed.signal.aborted) return
+    if (members === this.#members) return
     this.#members = members
     this.#core.setMembers(members)
   }

@@ -52,7 +52,6 @@ export class SyncCore implements Disposable {
   #isSigning = false
   /** In a large fleet a node pulls once at its start, and leaves later members to the rounds. */
   #hasMet = false
-  #members: readonly RosterEntry[] = []
   #rounds = 0
   #changedAtRound = 0
 
@@ -73,16 +72,28 @@ export class SyncCore implements Disposable {
         // What a newcomer fetches first is no news to anybody.
         if (isHeld && (this.#rounds > 0 || !this.#context.view.isLarge)) this.#gossip.spread(record)
       }),
-      replica.onExcluded(() => this.setMembers(this.#members)),
+      replica.onExcluded(() => this.changeMembers([], [...replica.excluded().keys()])),
     ]
     this.#scheduleRound()
   }
 
+  /** Takes the whole roster. */
   setMembers(members: readonly RosterEntry[]): void {
+    const ids = new Set(members.map(({ id }) => id))
+    this.changeMembers(
+      members,
+      [...this.#context.view.listed()].filter((id) => !ids.has(id)),
+    )
+  }
+
+  /** Takes the members that have changed, and the names of those that are no longer listed. */
+  changeMembers(changed: readonly RosterEntry[], unlisted: readonly NodeId[]): void {
     const { host, links, tuning, view } = this.#context
-    this.#members = members
     const excluded = this.#replica.excluded()
-    const appeared = view.update(members.filter(({ id }) => id !== this.#self && !excluded.has(id)))
+    const appeared = view.update(
+      changed.filter(({ id }) => id !== this.#self && !excluded.has(id)),
+      unlisted,
+    )
     if (appeared.length > 0) this.#inbox.reconsider()
     links.askAgain(appeared)
     if (!view.peers.some((id) => appeared.includes(id))) return

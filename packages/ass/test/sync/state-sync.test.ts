@@ -11,13 +11,19 @@ import { endorsementOf, isEndorsed } from './sim-host.js'
 
 const until = (condition: () => boolean): Promise<boolean> => vi.waitUntil(condition, { timeout: 60_000, interval: 5 })
 
-function openFleet(tuning: Partial<SyncTuning> = {}) {
+function openFleet(tuning: Partial<SyncTuning> = {}, hasLookUp = false) {
   const network = createMemoryNetwork({ maxMessageBytes: 65_536 })
   const listeners = new Set<(member: RosterEntry) => void>()
   /** Another entry stands for a key that was replaced or revoked. */
   const keys = new Map<string, string>()
   const unreachable = new Set<string>()
   let members: RosterEntry[] = []
+  const roster = {
+    wholeReads: 0,
+    members: () => (roster.wholeReads++, members),
+    ...(hasLookUp && { member: (id: string) => members.find((one) => one.id === id) }),
+    onChange: (listener: (member: RosterEntry) => void) => (listeners.add(listener), disposable(() => listeners.delete(listener))),
+  }
   function declare(id: string, state: MemberState): void {
     members = [...members.filter((member) => member.id !== id), { id, state, region: '' }]
     for (const listener of listeners) listener({ id, state, region: '' })
@@ -31,7 +37,7 @@ function openFleet(tuning: Partial<SyncTuning> = {}) {
       fleet: 'fleet',
       isUnreachable: (peer) => unreachable.has(peer),
       tuning: { gossipMs: 5, retryMs: 50, ...tuning },
-      roster: { members: () => members, onChange: (listener) => (listeners.add(listener), disposable(() => listeners.delete(listener))) },
+      roster,
       signer: {
         sign: async (_, message) => endorsementOf(keys.get(id) ?? id, message),
         verify: async (items) => items.map((item) => isEndorsed({ ...item, signer: keys.get(item.signer) ?? item.signer })),
@@ -47,7 +53,7 @@ function openFleet(tuning: Partial<SyncTuning> = {}) {
     declare(id, 'alive')
     return { replica, sync, disk, transport, has: (key: string) => replica.has(SPACE, key) }
   }
-  return { network, keys, unreachable, declare, start }
+  return { network, keys, unreachable, declare, roster, start }
 }
 
 test('a node that is alone flushes to its own disk, and later members get its writes', async () => {
@@ -59,6 +65,19 @@ test('a node that is alone flushes to its own disk, and later members get its wr
   a.replica.set(SPACE, 'second', 2)
   a.sync.written()
   await until(() => b.has('first') && b.has('second'))
+})
+
+test('a roster that can give one member is not read whole for a change', async () => {
+  const { declare, roster, start } = openFleet({}, true)
+  const a = start('a')
+  const b = start('b')
+  a.replica.set(SPACE, 'key', 1)
+  await a.sync.flush()
+  expect(b.has('key')).toBe(true)
+  roster.wholeReads = 0
+  declare('b', 'gone')
+  a.replica.set(SPACE, 'key', 2)
+  expect([await a.sync.flush(), roster.wholeReads]).toEqual([0, 0])
 })
 
 test('many flushes share a batch, which may be longer than a message', async () => {

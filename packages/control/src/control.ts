@@ -24,7 +24,8 @@ import { HandOvers } from './handover/hand-overs.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
 import { HealthWatch } from './loop/health-watch.js'
 import { Member, nodeRules } from './loop/member.js'
-import { type LoopState, loopState, peersNow } from './loop/observe.js'
+import { type LoopState, loopState } from './loop/observe.js'
+import { peersNow } from './loop/observer.js'
 import type { Parts } from './loop/parts.js'
 import { Problems, type StoreUse } from './loop/problems.js'
 import { Rounds } from './loop/rounds.js'
@@ -204,11 +205,13 @@ export class Control extends ControlClient implements AsyncDisposable {
     return disposable(() => void this.#election.duties.delete(name))
   }
 
-  stats(): ControlStats {
+  /** @param options - With `statesOnlyOnLeader`, the other members leave `states` empty, and so need not make a plan. */
+  stats({ statesOnlyOnLeader = false }: { readonly statesOnlyOnLeader?: boolean } = {}): ControlStats {
     const { audit, contents } = this.#parts
     const { decisions, leader } = this.#election
     const states: Record<string, number> = {}
-    for (const { state } of new Status(this.#parts, leader?.history).plan.workloads.values()) states[state] = (states[state] ?? 0) + 1
+    const plan = leader?.currentPlan() ?? (statesOnlyOnLeader ? undefined : new Status(this.#parts).plan)
+    for (const { state } of plan?.workloads.values() ?? []) states[state] = (states[state] ?? 0) + 1
     return {
       isLeader: leader !== undefined,
       isPaused: contents.isPaused,

@@ -1,4 +1,4 @@
-import { programOf } from '../loop/observe.js'
+import { programOf } from '../loop/observer.js'
 import type { Parts } from '../loop/parts.js'
 import { releasedTo } from '../loop/released-settings.js'
 import type { Declared } from '../plan/declared.js'

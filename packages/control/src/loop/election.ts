@@ -60,7 +60,7 @@ export class Election {
   run(): Promise<void> {
     const { node, store } = this.#parts
     // A rented machine would take the leader's work with it whenever it is given back.
-    if (node.fleet.nodes().some(({ isSelf, labels }) => isSelf && POOL_LABEL in labels)) return Promise.resolve()
+    if (node.fleet.nodes(node.id).some(({ labels }) => POOL_LABEL in labels)) return Promise.resolve()
     return this.#while(
       () => this.#standing,
       store.closing,

@@ -9,7 +9,7 @@ import { digestOf } from '../specs/modules.js'
 import { type CallsNote, type CheckNote, callsNoteOf, checkNoteOf, checkSubject, settingsNoteOf } from '../store/health-notes.js'
 import { isAtRevision, LIVE, putLive } from '../store/store.js'
 import { HealthCheck } from './health-checks.js'
-import { programOf } from './observe.js'
+import { programOf } from './observer.js'
 import type { Parts } from './parts.js'
 import { releasedTo, settingsNamed } from './released-settings.js'
 
@@ -113,7 +113,7 @@ export class HealthWatch {
     const isAnswering = status.state === 'running' && stoppedBy === undefined && ['running', 'short of copies'].includes(condition)
     if (!isAnswering || leadOf(workload) !== name) return undefined
     // Its answers also wait for a replica that has fallen silent, until that is replaced.
-    if (this.#parts.node.fleet.nodes().some(({ id, state }) => state !== 'alive' && keepers.includes(id))) return undefined
+    if (keepers.flatMap((id) => this.#parts.node.fleet.nodes(id)).some(({ state }) => state !== 'alive')) return undefined
     const program =
       workload.spec.image === undefined ? status.durable && workload.spec.program && this.#programOf(name) : status.image?.label
     // A check that never returns would make each attempt to replace its program fail.

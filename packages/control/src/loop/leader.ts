@@ -1,14 +1,14 @@
-import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { callListener, disposable, messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { chooseActions, isPaced } from '../plan/intake.js'
 import { isLater, memoAfter, releaseTakenBack } from '../plan/outcome.js'
-import type { Action, History, Memo, WorkloadState } from '../plan/plan-types.js'
+import type { Action, History, Memo, Observed, Plan, WorkloadState } from '../plan/plan-types.js'
 import { redated } from '../plan/redated.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { NEW_VERSION, putLive } from '../store/store.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
 import { aheadOf, Backlog } from './backlog.js'
-import { planNow } from './observe.js'
+import { observe, planNow } from './observe.js'
 import { carryOut, type Outcome, throwForTenant } from './orders.js'
 import { Pace } from './pace.js'
 import type { Parts } from './parts.js'
@@ -24,6 +24,8 @@ const SETTLED: readonly WorkloadState[] = ['running', 'finished', 'paused', 'han
 const COLLECT_MS = 10
 /** The loop rests so many times as long as a plan has taken, up to `mostMs`. Its node is a voter, and the group needs it too. */
 const REST = { ratio: 7, mostMs: 1_000 }
+/** Up to so many members, a plan costs so little that each change of the fleet gets one. */
+const FEW_MEMBERS = 24
 const MODULES_MAX = 16
 /** A transaction has at most 128 steps. */
 const REDATED_MAX = 100
@@ -51,6 +53,11 @@ export class Leader {
   /** The version of the specs that the backlog was planned for. */
   #backlogVersion: number | undefined
   #tickMs = TICK_MS
+  /** The plan of the last round and what it was made of. Undefined if that round has made none, as during a pause. */
+  #last: { readonly plan: Plan; readonly observed: Observed } | undefined
+  /** Whether the last round has found nothing to do or to wait for, and nothing has woken the loop since. */
+  #isResting = false
+  #comparison: Disposable | undefined
 
   constructor(parts: Parts, leads: Condition, signal: AbortSignal, onDecision: (action: string) => void) {
     this.#parts = parts
@@ -65,23 +72,47 @@ export class Leader {
     return { busy: this.#busy, since: this.#since, room: this.#pace.room() }
   }
 
+  /** The plan of the last round, which may be a moment old. */
+  get lastPlan(): Plan | undefined {
+    return this.#last?.plan
+  }
+
+  /** The last plan if nothing has changed since, and else a new one. */
+  currentPlan(): Plan {
+    const observed = observe(this.#parts)
+    return this.#last?.observed === observed ? this.#last.plan : planNow(this.#parts, this.history, undefined, observed)
+  }
+
   /** Runs until the signal aborts, or a round fails. */
   async run(): Promise<void> {
     const { node, report, store } = this.#parts
     const signal = this.#signal
-    const follow = async <Change>(changes: AsyncIterable<Change>, matters: (change: Change) => boolean = () => true): Promise<void> => {
-      for await (const change of changes) if (matters(change)) this.#noteChange()
+    const follow = <Change>(changes: AsyncIterable<Change>, onChange: (change: Change) => void): void => {
+      const each = async (): Promise<void> => {
+        for await (const change of changes) {
+          if (signal.aborted) return
+          onChange(change)
+        }
+      }
+      each().catch(() => undefined)
     }
-    // Links bear on where a workload goes, and never on whether it does.
     follow(node.fleet.changes({ signal }), ({ kind }) => {
       if (kind === 'nodes') this.#backlog.drop()
-      return kind !== 'links'
-    }).catch(() => undefined)
+      // Links bear on where a workload goes, and never on whether it does.
+      if (kind !== 'links') this.#noteGossip()
+    })
+    let { members } = node.group.status()
+    // Gossip tells of a new node before it is a member. A large group gives the same lists until its members change.
+    follow(node.group.changes(), (status) => {
+      if (this.#isLarge && status.members !== members) this.#noteGossip()
+      members = status.members
+    })
+    using _comparison = disposable(() => this.#comparison?.[Symbol.dispose]())
     using _owners = node.ownership.watchDurable(() => {
       this.#backlog.drop()
       this.#noteChange()
     })
-    follow(store.changes(signal)).catch(() => undefined)
+    follow(store.changes(signal), () => this.#noteChange())
     // This member must know all that the former leader has done.
     await unlessAborted(signal, node.ownership.grants())
     await store.sync(signal)
@@ -91,6 +122,7 @@ export class Leader {
       const tickMs = this.#tickMs
       this.#tickMs = Math.min(2 * tickMs, RESTING_TICK_MS)
       let isSettled = false
+      this.#isResting = false
       try {
         isSettled = await this.#round()
         this.failure = undefined
@@ -101,6 +133,7 @@ export class Leader {
         if (!signal.aborted) report(error)
         await sleepUntilAborted(store.tickClock, TICK_MS, signal)
       }
+      this.#isResting = isSettled
       if (!isSettled) this.#tickMs = TICK_MS
       using _tick = store.tickClock.after(isSettled ? tickMs : TICK_MS, () => this.#wake.notify())
       await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
@@ -111,12 +144,27 @@ export class Leader {
     await Promise.all(this.#orders)
   }
 
+  get #isLarge(): boolean {
+    return (this.#last?.observed.nodes.length ?? 0) > FEW_MEMBERS
+  }
+
   get #hasBacklog(): boolean {
     const { store } = this.#parts
     return this.#backlog.holds(store.clock.monotonicMs()) && this.#backlogVersion === store.get('version')?.revision
   }
 
+  /** Most news changes nothing that a plan reads, as when a workload falls asleep. The loop of a large group rests on after such news. */
+  #noteGossip(): void {
+    const { report, store } = this.#parts
+    if (!this.#isResting || !this.#isLarge) return this.#noteChange()
+    this.#comparison ??= store.clock.after(COLLECT_MS, () => {
+      this.#comparison = undefined
+      callListener(() => this.#isResting && observe(this.#parts) !== this.#last?.observed && this.#noteChange(), report)
+    })
+  }
+
   #noteChange(): void {
+    this.#isResting = false
     this.#tickMs = TICK_MS
     this.#wake.notify()
   }
@@ -129,6 +177,7 @@ export class Leader {
       return false
     }
     this.#backlog.drop()
+    this.#last = undefined
     await this.#tidier.takeNotes()
     const version = await this.#tidier.settleDeletions()
     if (contents.isPaused) this.#since = new Map()
@@ -138,7 +187,10 @@ export class Leader {
     const beganMs = store.clock.monotonicMs()
     const { history } = this
     const { incoming, learners } = node.group.status().members
-    const plan = planNow(this.#parts, { ...history, ahead: aheadOf(declared.size, incoming.length + learners.length) })
+    const observed = observe(this.#parts)
+    const ahead = aheadOf(declared.size, incoming.length + learners.length)
+    const plan = planNow(this.#parts, { ...history, ahead }, undefined, observed)
+    this.#last = { plan, observed }
     const { actions, since, workloads } = plan
     const planMs = store.clock.monotonicMs() - beganMs
     this.#restsUntilMs = beganMs + planMs + Math.min(REST.ratio * planMs, REST.mostMs)

@@ -196,4 +196,4 @@ function isMember(node: Parts['node'], id: string): boolean {
 
 const ownerIsDead = (owner: string): string => `its owner "${owner}" and all its replicas were declared dead`
 
-const isAlive = (node: Parts['node'], id: string): boolean => node.fleet.nodes().some((one) => one.id === id && one.state === 'alive')
+const isAlive = (node: Parts['node'], id: string): boolean => node.fleet.nodes(id)[0]?.state === 'alive'

@@ -7,7 +7,7 @@ import { splitShards } from '../store/awaited-shards.js'
 import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
 import { reportFor } from '../store/hand-over-record.js'
 import type { Election } from './election.js'
-import { peersNow } from './observe.js'
+import { peersNow } from './observer.js'
 import type { Parts } from './parts.js'
 
 /** Something that is a problem once it has lasted for `graceMs`. Conditions with the same `key` are the same one. */
@@ -23,7 +23,7 @@ export interface StoreUse {
 }
 
 const TICK_MS = 2000
-/** What a look at the specs has found stands for so many times as long as it has taken, since it plans all workloads. */
+/** What a look at the specs has found stands for so many times as long as it has taken, since it goes through all workloads. */
 const STANDING_RATIO = 40
 /** The store is a problem from this share on, so that there is time to act before it is full. */
 const FULL_RATIO = 0.9
@@ -159,7 +159,7 @@ export class Problems {
     const { clock } = this.#parts.store
     const beganMs = clock.monotonicMs()
     if (this.#ofLastPlan === undefined || beganMs >= this.#ofLastPlan.untilMs) {
-      const conditions = this.#ofStatus(new Status(this.#parts, leader.history))
+      const conditions = this.#ofStatus(new Status(this.#parts, leader.history, leader.lastPlan))
       this.#ofLastPlan = { conditions, untilMs: beganMs + Math.min(STANDING_RATIO * (clock.monotonicMs() - beganMs), SHORT_GRACE_MS) }
     }
     return this.#ofLastPlan.conditions
@@ -167,7 +167,8 @@ export class Problems {
 
   #ofStatus(status: Status): readonly Condition[] {
     const { declared } = this.#parts.contents
-    const reports = Array.from(status.plan.workloads.keys(), (workload) => ({ workload, ...status.ofWorkload(workload) }))
+    const troubled = [...status.plan.workloads].filter(([, { state }]) => GRACE_MS[state] !== undefined)
+    const reports = troubled.map(([workload]) => ({ workload, ...status.ofWorkload(workload) }))
     return withOneHalt(reports, (name) => declared.get(name)?.spec.name ?? name).flatMap((report) => {
       const { state, why, workload } = report
       // The time in the line does not count against its start. An order that holds the line up is a problem itself.
@@ -183,7 +184,7 @@ export class Problems {
     const problem = (message: string, graceMs = 0): Condition => ({ kind: 'backup', message, isShared: true, graceMs })
     const scheduled = schedulesOf(store, contents.specs()).flatMap(({ isOverdue, last, spec }) => {
       const schedule = `the backup schedule ${spec.name}`
-      if (spec.node !== undefined && !node.fleet.nodes().some(({ id, state }) => id === spec.node && state !== 'gone'))
+      if (spec.node !== undefined && !node.fleet.nodes(spec.node).some(({ state }) => state !== 'gone'))
         return [problem(`${schedule} writes nothing, since its node ${spec.node} is not there`, LONG_GRACE_MS)]
       if (last === undefined) return [problem(`${schedule} has written no backup yet`, SLOW_GRACE_MS)]
       if (last.error !== undefined) return [problem(`${schedule} has failed: ${last.error}`)]

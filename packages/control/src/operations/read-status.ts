@@ -1,7 +1,8 @@
 import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core/internal'
 import * as v from 'valibot'
 import { causeOfLoss, hasLostCopy, lossInWords, lostWorkloads } from '../loop/lost-state.js'
-import { peersNow, planNow } from '../loop/observe.js'
+import { planNow } from '../loop/observe.js'
+import { peersNow } from '../loop/observer.js'
 import type { Parts } from '../loop/parts.js'
 import { leftBy, specThatLeft, subjectsOf, workloadsOf } from '../loop/spec-names.js'
 import { useOf } from '../plan/declared.js'
@@ -101,9 +102,9 @@ export class Status {
   readonly #parts: Parts
   #memos: History['memos'] | undefined
 
-  constructor(parts: Parts, history: Omit<History, 'memos'> = { busy: new Map(), since: new Map() }) {
+  constructor(parts: Parts, history: Omit<History, 'memos'> = { busy: new Map(), since: new Map() }, plan?: Plan) {
     this.#parts = parts
-    this.plan = planNow(parts, history)
+    this.plan = plan ?? planNow(parts, history)
   }
 
   of(spec: Spec<string>): SpecStatus {
@@ -252,7 +253,7 @@ export class Status {
   #ofBackup(spec: BackupSpec): Pick<SpecStatus, 'state' | 'why'> {
     const { node, store } = this.#parts
     const last = outcomeOf(store, spec)
-    if (spec.node !== undefined && !node.fleet.nodes().some(({ id, state }) => id === spec.node && state !== 'gone'))
+    if (spec.node !== undefined && !node.fleet.nodes(spec.node).some(({ state }) => state !== 'gone'))
       return { state: 'waiting', why: `its node ${spec.node} is not there` }
     if (last === undefined) return { state: 'waiting', why: 'its first backup is not written yet' }
     if (last.error !== undefined) return { state: 'failed', why: last.error }
@@ -277,7 +278,7 @@ export class Status {
 
   #ofNode(name: string, isDrained = false): Pick<SpecStatus, 'state' | 'why'> {
     const { contents, node } = this.#parts
-    const state = node.fleet.nodes().find(({ id }) => id === name)?.state ?? 'unknown'
+    const state = node.fleet.nodes(name)[0]?.state ?? 'unknown'
     const grants = node.ownership
       .allKnown()
       .filter(({ ended, keepers, owner }) => ended === undefined && (owner === name || keepers?.includes(name)))

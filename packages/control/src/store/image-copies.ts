@@ -29,7 +29,7 @@ export const holdersOf = ({ store }: Pick<Parts, 'store'>, image: string): reado
 
 function answeringHoldersOf(parts: Parts, image: string): readonly string[] {
   const holders = holdersOf(parts, image)
-  return parts.node.fleet.nodes().flatMap(({ id, state }) => (state === 'alive' && holders.includes(id) ? [id] : []))
+  return holders.filter((id) => parts.node.fleet.nodes(id)[0]?.state === 'alive').sort()
 }
 
 /** Gets an image from any member that has it, unless this node has it. @throws `ERR_CORE_NO_IMAGE`, which is retryable */

@@ -72,13 +72,14 @@ export class Store {
   readonly closing: AbortSignal
   /** The revision that the mirror shows, or -1 until it has been read. */
   revision = -1
+  /** Grows with each change of the mirror. Unlike the revision, it never goes back after a restore. */
+  changeCount = 0
   readonly #changed = new Notifier()
   /** Who waits in `changesWith`, by the key of the note. */
   readonly #noteChanged = new Map<string, Notifier>()
   readonly #open: () => Promise<Kv>
   #kv: Promise<Kv> | undefined
   #folders = new Map<string, Folder>()
-  #changeCount = 0
 
   constructor(open: () => Promise<Kv>, clock: Clock, closing: AbortSignal, tickClock: Clock = clock) {
     this.#open = open
@@ -235,11 +236,12 @@ export class Store {
     to: number,
     isWhole = false,
   ): void {
+    this.changeCount++
     for (const { createRevision, key, revision, value } of changes) {
       const name = key.slice(LIVE.length)
       const folder = this.#folders.get(folderOf(name)) ?? { entries: new Map<string, LiveEntry>(), changeNumber: 0 }
       this.#folders.set(folderOf(name), folder)
-      folder.changeNumber = ++this.#changeCount
+      folder.changeNumber = this.changeCount
       if (value === undefined) folder.entries.delete(name)
       else folder.entries.set(name, { value: parseJson(value), revision, createRevision })
     }

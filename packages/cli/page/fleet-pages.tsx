@@ -1,11 +1,13 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { talliesOf } from '../src/connection/fleet-counts.js'
 import { Backups, BackupTotal, StoreTotal } from './backups.js'
 import { api } from './connection.js'
 import { FleetFlags, Peers } from './control-plane.js'
 import { Decisions } from './decisions.js'
 import { drainOrders } from './drain-orders.js'
 import { FleetPicture } from './fleet-picture.js'
+import { useFocus } from './focus.js'
 import { Incidents, Jobs } from './jobs.js'
 import { Links } from './links.js'
 import { NodeDetails, Reservations } from './node-details.js'
@@ -51,6 +53,7 @@ export function OverviewPage({ view }: { readonly view: View }): VNode {
 export function NodesPage({ view, first }: { readonly view: View; readonly first: string }): VNode {
   const { fleet } = view
   const [chosen, choose] = useState(first || fleet.self)
+  useFocus('name', chosen === fleet.self ? '' : chosen)
   const node = fleet.nodes.find(({ id }) => id === chosen)
   const details = node ? (
     <NodeDetails node={node} view={view}>
@@ -63,9 +66,9 @@ export function NodesPage({ view, first }: { readonly view: View; readonly first
   return (
     <>
       <dl class="totals">
-        <Reservations nodes={fleet.nodes.filter(({ state }) => state !== 'gone')} />
+        <Reservations nodes={talliesOf(fleet).filter(({ state }) => state !== 'gone')} />
       </dl>
-      {fleet.nodes.length > MAX_DRAWN_NODES ? (
+      {fleet.isPage || fleet.nodes.length > MAX_DRAWN_NODES ? (
         <div class="columns even">
           <AllNodes view={view} selected={node?.id} onSelect={choose} />
           <div class="beside">

@@ -8,6 +8,7 @@ import type { DashboardState } from '../src/dashboard/dashboard-state.js'
 import { formatCount } from '../src/terminal/units.js'
 import { useDashboard } from './connection.js'
 import { ClusterPage, NodesPage, OverviewPage } from './fleet-pages.js'
+import { Focusing, useFocus, useFocusedFleet } from './focus.js'
 import { JobsPage } from './jobs.js'
 import { type Order, OrderDialog } from './order-dialog.js'
 import { hrefOf, type Route, useRoute } from './route.js'
@@ -119,7 +120,8 @@ interface FleetProps {
 
 function Fleet({ state, isLive, route, header }: FleetProps): VNode {
   const [order, setOrder] = useState<Order | undefined>(undefined)
-  const view = useView(state, isLive, setOrder)
+  const [fleet, setFocus] = useFocusedFleet(state.fleet, isLive)
+  const view = useView({ ...state, fleet }, isLive, setOrder)
   const main = useRef<HTMLElement>(null)
   const first = useRef(route)
   // The link that was followed is gone, so the keyboard goes on at the top of the new view.
@@ -130,17 +132,20 @@ function Fleet({ state, isLive, route, header }: FleetProps): VNode {
     scrollTo(0, 0)
   }, [route])
   return (
-    <>
+    <Focusing value={setFocus}>
       {header(view)}
       <main key={`${route.view}/${route.name}`} ref={main} tabindex={-1} class={isLive ? 'stack' : 'stack stale'}>
-        {contentOf(route, view)}
+        <Content route={route} view={view} />
+        {fleet.isPage && <p class="muted">The fleet is large, so the lists have only a part of it. Their filters search all of it.</p>}
       </main>
       {order && <OrderDialog key={order.verb} view={view} order={order} onClose={() => setOrder(undefined)} />}
-    </>
+    </Focusing>
   )
 }
 
-function contentOf({ view: shown, name }: Route, view: View): VNode {
+function Content({ route: { view: shown, name }, view }: { readonly route: Route; readonly view: View }): VNode {
+  // The page of the nodes knows which one is selected.
+  useFocus('name', shown === 'nodes' ? '' : name)
   if (shown === 'workloads') return name === '' ? <Workloads view={view} rows={view.rows} /> : <WorkloadPage view={view} name={name} />
   if (shown === 'jobs') return <JobsPage view={view} />
   if (shown === 'specs') return <SpecPage view={view} name={name} />

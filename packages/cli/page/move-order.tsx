@@ -20,14 +20,18 @@ export function moveOrder(row: WorkloadRow): Order {
       <>
         <label>
           Target
-          <select name="to">
-            <option value="auto">auto (the best place)</option>
-            {fleet.nodes
-              .filter(({ id }) => id !== row.node)
-              .map((node) => (
-                <option key={node.id} value={node.id} disabled={conditionOf(node) !== 'alive'}>{`${node.id} (${roomText(node)})`}</option>
-              ))}
-          </select>
+          {fleet.isPage ? (
+            <input name="to" defaultValue="auto" required />
+          ) : (
+            <select name="to">
+              <option value="auto">auto (the best place)</option>
+              {fleet.nodes
+                .filter(({ id }) => id !== row.node)
+                .map((node) => (
+                  <option key={node.id} value={node.id} disabled={conditionOf(node) !== 'alive'}>{`${node.id} (${roomText(node)})`}</option>
+                ))}
+            </select>
+          )}
         </label>
         <label>
           <input type="checkbox" name="exceedDowntime" /> Finish even if the pause exceeds its budget

@@ -6,11 +6,13 @@ import { Bar } from './panel.js'
 import { hrefOf } from './route.js'
 import type { View } from './view.js'
 
-export const conditionOf = ({ disk, state, isDraining }: FleetMember): string =>
+type Room = Pick<FleetMember, 'capacity' | 'free'>
+
+export const conditionOf = ({ disk, state, isDraining }: Pick<FleetMember, 'disk' | 'isDraining' | 'state'>): string =>
   state !== 'alive' ? state : disk ? `disk ${disk}` : isDraining ? 'draining' : state
 export const formatCores = (cpuMilli: number): string => formatCount(cpuMilli / 1000)
 
-export function reserved({ capacity, free }: FleetMember, resource: keyof NodeResources): number {
+export function reserved({ capacity, free }: Room, resource: keyof NodeResources): number {
   return capacity && free ? capacity[resource] - free[resource] : 0
 }
 
@@ -66,7 +68,7 @@ function Names({ title, names }: { readonly title: string; readonly names: reado
 }
 
 /** Shows how much of these nodes is reserved. */
-export function Reservations({ nodes }: { readonly nodes: readonly FleetMember[] }): VNode {
+export function Reservations({ nodes }: { readonly nodes: readonly Room[] }): VNode {
   const sums = (resource: keyof NodeResources): { readonly part: number; readonly whole: number } => ({
     part: nodes.reduce((sum, node) => sum + reserved(node, resource), 0),
     whole: nodes.reduce((sum, node) => sum + (node.capacity?.[resource] ?? 0), 0),

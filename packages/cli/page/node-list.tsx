@@ -1,9 +1,11 @@
 import type { FleetMember, NodeResources } from '@dwcp/core'
 import type { VNode } from 'preact'
+import { countOf as countNodes, talliesOf, wordsOf } from '../src/connection/fleet-counts.js'
 import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
 import { tallyText } from '../src/terminal/large-lists.js'
 import { right } from '../src/terminal/table.js'
 import { formatBytes } from '../src/terminal/units.js'
+import { useFocus } from './focus.js'
 import { conditionOf, formatCores, reserved } from './node-details.js'
 import { usePaged } from './paging.js'
 import { Bar, Panel, State } from './panel.js'
@@ -36,7 +38,7 @@ export function NodeList({ view: { fleet, rows } }: { readonly view: View }): VN
     </a>
   )
   return (
-    <Panel title="Nodes" note={sorted.length > MAX_ROWS && <a href={hrefOf('nodes')}>All {sorted.length} nodes</a>}>
+    <Panel title="Nodes" note={sorted.length > MAX_ROWS && <a href={hrefOf('nodes')}>All {countNodes(talliesOf(fleet))} nodes</a>}>
       <NodeTable nodes={sorted.slice(0, MAX_ROWS)} countOf={countOf} nameOf={nameOf} />
     </Panel>
   )
@@ -46,7 +48,7 @@ export function NodeList({ view: { fleet, rows } }: { readonly view: View }): VN
 export function AllNodes({ view: { fleet, rows }, selected, onSelect }: AllNodesProps): VNode {
   const textOf = (node: FleetMember): string =>
     [node.id, conditionOf(node), ...Object.entries(node.labels).map((pair) => pair.join('='))].join(' ')
-  const { shown, search, pager } = usePaged(
+  const { shown, filter, search, pager } = usePaged(
     'nodes',
     inOrder(fleet.nodes, () => 0),
     textOf,
@@ -57,7 +59,8 @@ export function AllNodes({ view: { fleet, rows }, selected, onSelect }: AllNodes
       <input type="radio" name="node" checked={id === selected} onChange={() => onSelect(id)} /> {id}
     </label>
   )
-  const note = [tallyText(fleet.nodes.map(conditionOf)), search]
+  useFocus('match', filter)
+  const note = [tallyText(wordsOf(talliesOf(fleet), conditionOf)), search]
   return (
     <Panel title="Nodes" note={note} empty={shown.length === 0 && 'No node matches the filter.'} footer={pager}>
       <NodeTable nodes={shown} countOf={workloadCounter(rows)} nameOf={nameOf} />

@@ -7,6 +7,7 @@ const PAGE_ROWS = 25
 /** A list that is filtered and cut into pages, with the controls for that. */
 interface Paged<Row> {
   readonly shown: readonly Row[]
+  readonly filter: string
   readonly search: VNode
   readonly pager: VNode | false
 }
@@ -63,5 +64,5 @@ export function usePaged<Row>(
       {turn('Next', page + 1)}
     </div>
   )
-  return { shown, search, pager }
+  return { shown, filter, search, pager }
 }

@@ -27,14 +27,14 @@ export function Placement({ view: { fleet, isTenant }, row: { node: owner, copie
     <Panel title="Copies" note={count} empty={ids.length === 0 && 'No node has it.'}>
       <Table columns={['Node', 'Role', ...(whys.size > 0 ? ['Why'] : [])]}>
         {ids.slice(0, MAX_ROWS).map((id) => {
-          const state = states.get(id) ?? 'gone'
+          const state = states.get(id) ?? (fleet.isPage ? undefined : 'gone')
           return (
             <tr key={id}>
               <td>
                 <a class="name" href={hrefOf('nodes', id)}>
                   {id}
                 </a>{' '}
-                {state !== 'alive' && !isTenant && <span class={`badge ${state}`}>{state}</span>}
+                {state && state !== 'alive' && !isTenant && <span class={`badge ${state}`}>{state}</span>}
               </td>
               <td>
                 {id === owner ? <span class="badge datacenter">owner</span> : keepers.includes(id) && <span class="badge">replica</span>}

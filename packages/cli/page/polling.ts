@@ -20,12 +20,13 @@ document.addEventListener('visibilitychange', refresh)
 
 /**
  * Asks again and again while `isWanted` and the page is visible. After a failure it keeps the last answer, which `ask` gets too.
- * `ask` is read once, so a component that asks about something else needs another key.
+ * `ask` is read again only when `subject` changes, so a component that asks about something else needs another subject or key.
  */
 export function usePolled<T>(
   ask: (options: { readonly signal: AbortSignal }, last?: T) => Promise<T>,
   isWanted: boolean,
   pauseMs: number = POLL_MS,
+  subject = '',
 ): Polled<T> {
   const [polled, setPolled] = useState<Polled<T>>({})
   useEffect(() => {
@@ -61,6 +62,6 @@ export function usePolled<T>(
       refreshes.removeEventListener('refresh', begin)
       end()
     }
-  }, [isWanted])
+  }, [isWanted, subject])
   return polled
 }

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { countedStatuses, countOf, talliesOf } from '../src/connection/fleet-counts.js'
 import { isDown, toneOf } from '../src/dashboard/spec-tones.js'
 import { isAtRisk, isRunning } from '../src/dashboard/workload-rows.js'
 import { formatCount } from '../src/terminal/units.js'
@@ -9,16 +10,21 @@ import type { View } from './view.js'
 
 /** The figures at the top of the overview. */
 export function Totals({ view }: { readonly view: View }): VNode {
-  const { nodes, group } = view.fleet
-  const alive = nodes.filter(({ state }) => state === 'alive').length
+  const { group } = view.fleet
+  const tallies = talliesOf(view.fleet)
+  const nodes = countOf(tallies)
+  const alive = countOf(tallies.filter(({ state }) => state === 'alive'))
+  const counted = countedStatuses(view.fleet)?.map((status) => ({ name: '', status, state: status }))
+  // The counts of a large fleet lack the workloads that are only declared.
+  const rows = counted ? [...counted, ...view.rows.filter(({ node, status }) => node === undefined && status === 'pending')] : view.rows
   const counts = new Map<string, number>()
-  for (const { state } of view.rows) counts.set(state, (counts.get(state) ?? 0) + 1)
-  const down = view.rows.filter(({ status }) => isDown(status)).length
-  const atRisk = view.rows.filter(isAtRisk).length
+  for (const { state } of rows) counts.set(state, (counts.get(state) ?? 0) + 1)
+  const down = rows.filter(({ status }) => isDown(status)).length
+  const atRisk = counted ? (counts.get('degraded') ?? 0) : rows.filter(isAtRisk).length
   return (
     <dl class="totals">
       <Fact name="Workloads">
-        <b>{formatCount(view.rows.filter(isRunning).length)}</b> of {formatCount(view.rows.length)} running{' '}
+        <b>{formatCount(rows.filter(isRunning).length)}</b> of {formatCount(rows.length)} running{' '}
         <span class="row">
           {Array.from(counts, ([state, count]) => {
             const tone = toneOf(state) === 'alive' ? '' : toneOf(state)
@@ -34,15 +40,7 @@ export function Totals({ view }: { readonly view: View }): VNode {
           </span>
         </Fact>
       )}
-      {nodes.length > 0 && (
-        <Share
-          name="Nodes alive"
-          part={alive}
-          tone={alive < nodes.length ? 'suspect' : 'alive'}
-          whole={nodes.length}
-          format={formatCount}
-        />
-      )}
+      {nodes > 0 && <Share name="Nodes alive" part={alive} tone={alive < nodes ? 'suspect' : 'alive'} whole={nodes} format={formatCount} />}
       {group && (
         <Fact name="Group">
           <b>{group.voters.filter((id) => group.answering.includes(id)).length}</b> of {group.voters.length} voters answer{' '}

@@ -4,6 +4,7 @@ import { isMovable, type WorkloadRow } from '../src/dashboard/workload-rows.js'
 import { right } from '../src/terminal/table.js'
 import { formatBytes } from '../src/terminal/units.js'
 import { copiesText } from '../src/terminal/workload-text.js'
+import { useFocus } from './focus.js'
 import { moveOrder } from './move-order.js'
 import { formatCores } from './node-details.js'
 import { usePaged } from './paging.js'
@@ -20,7 +21,8 @@ interface WorkloadsProps {
 
 /** Lists workloads, a page at a time. */
 export function Workloads({ view: { isLive, mayMove, onOrder }, rows, title = 'Workloads' }: WorkloadsProps): VNode {
-  const { shown, search, pager } = usePaged('workloads', rows, ({ name, node = '', state }) => `${name} ${node} ${state}`)
+  const { shown, filter, search, pager } = usePaged('workloads', rows, ({ name, node = '', state }) => `${name} ${node} ${state}`)
+  useFocus('match', filter)
   const moved = useRef<string | undefined>(undefined)
   // Around a move a workload may be listed nowhere, also after the dialog has closed. The focus that its row loses goes to its next one.
   useLayoutEffect(() => {

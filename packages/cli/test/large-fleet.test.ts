@@ -2,10 +2,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ControlHandler, openControlSocket } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { fleetLines } from '../src/commands/fleet/fleet-lines.ts'
 import { lastObject, type Run, run } from './command-line.ts'
-import { largeFleet } from './large-fleet.ts'
+import { largeFleet, pageOfLargeFleet } from './large-fleet.ts'
 
 /** Runs a command at a control socket that gives these answers. */
 async function runAt(answers: Record<string, ControlHandler>, ...words: readonly string[]): Promise<Run> {
@@ -65,6 +66,21 @@ test('a fleet of 500 nodes is summed up, and its only full disk is not lost amon
     "
   `)
   expect([status, stderr]).toEqual([1, 'dwcp: ERR_CLI_UNHEALTHY: member node-450 does not answer (and 150 more)\n'])
+})
+
+test('the summary is the same from a page, and from a node that refuses to make one', async () => {
+  const listed: number[] = []
+  const paging: ControlHandler = async (args) => {
+    const page = pageOfLargeFleet(args)
+    listed.push(page.nodes.length)
+    return page
+  }
+  const older: ControlHandler = async (args) =>
+    'limit' in args ? Promise.reject(new DwcpError('ERR_CORE_OPERATION', 'no argument')) : fleet()
+  const { stdout } = await runAt({ fleet }, 'fleet')
+  for (const handler of [paging, older]) expect((await runAt({ fleet: handler }, 'fleet')).stdout).toBe(stdout)
+  for (const flag of ['--all', '--json']) await runAt({ fleet: paging }, 'fleet', flag)
+  expect(listed).toEqual([61, 500, 500])
 })
 
 test('--all and --json give the whole of a large fleet', async () => {

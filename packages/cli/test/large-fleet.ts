@@ -1,3 +1,4 @@
+import { pageOf } from '@dwcp/core/internal'
 import type { FleetView } from '../src/connection/fleet-view.ts'
 
 const GIB = 2 ** 30
@@ -50,3 +51,6 @@ export function largeFleet(): FleetView {
     ],
   }
 }
+
+/** What that member answers to the arguments of `fleet`. */
+export const pageOfLargeFleet = (args: object): FleetView => pageOf({ down: [], off: [], unloaded: [], ...largeFleet() }, args)

@@ -56,11 +56,7 @@ export const METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'The nodes of the fleet, as this node sees them.',
     labels: ['state'],
-    read: ({ node }) =>
-      countOf(
-        ['alive', 'suspect', 'gone'],
-        node.fleet.nodes().map(({ state }) => state),
-      ),
+    read: ({ node }) => seriesOf(node.fleet.nodeCounts()),
     panel: graph('Nodes', 'max by (state) (dwcp_fleet_nodes{$nodes})', 'state'),
   },
   {
@@ -123,16 +119,9 @@ export const METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'The workloads of the fleet by their status, as this node sees them. Those that have ended or are pending are left out.',
     labels: ['status'],
-    read({ node, fleet }) {
-      // The fleet does not list a workload that its owner has not loaded, and may list one twice while it changes hands.
-      const owned = node.workloads().filter(({ state, status }) => state !== 'ended' && status !== 'unknown')
-      const all = [...node.fleet.off(), ...fleet.down, ...owned, ...node.fleet.workloads()]
-      const counted = WORKLOAD_STATUSES.filter((status) => status !== 'ended' && status !== 'pending')
-      const statuses = [...new Map(all.map(({ id, status }) => [id, status])).values()]
-      return countOf(
-        counted,
-        statuses.filter((status) => status !== 'ended'),
-      )
+    read({ fleet }) {
+      const counted = WORKLOAD_STATUSES.filter((status) => status !== 'pending').map((status) => [status, 0] as const)
+      return seriesOf({ ...Object.fromEntries(counted), ...fleet.counts?.workloads }).filter(([, status]) => status !== 'ended')
     },
     panel: graph('Workloads by status', 'max by (status) (dwcp_fleet_workloads{$nodes})', 'status'),
     alerts: [
@@ -151,10 +140,10 @@ export const METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'The durable workloads that this node owns.',
     labels: ['condition'],
-    read: ({ node }) =>
+    read: ({ status: { workloads = [] } }) =>
       countOf(
         CONDITIONS,
-        node.workloads().flatMap(({ durable }) => durable?.condition ?? []),
+        workloads.flatMap(({ durable }) => durable?.condition ?? []),
       ),
     panel: graph('Durable workloads', 'sum by (condition) (dwcp_durable_workloads{$nodes})', 'condition'),
     alerts: [
@@ -190,7 +179,7 @@ export const METRICS: readonly Metric[] = [
     help: 'The share of this node’s capacity that its workloads have reserved.',
     labels: ['resource'],
     read({ node }) {
-      const { capacity, free } = node.fleet.nodes().find(({ isSelf }) => isSelf) ?? {}
+      const { capacity, free } = node.fleet.nodes(node.id)[0] ?? {}
       if (capacity === undefined || free === undefined) return undefined
       return seriesOf({ cpu: 1 - free.cpuMilli / capacity.cpuMilli, memory: 1 - free.memoryBytes / capacity.memoryBytes })
     },

@@ -25,7 +25,7 @@ export interface Monitor extends Disposable {
 /** Options of {@link openMonitor}. */
 export interface MonitorOptions {
   /** The control loop of this node, whose figures are then included. */
-  readonly control?: { stats(): ControlFigures } | undefined
+  readonly control?: { stats(options: { readonly statesOnlyOnLeader: boolean }): ControlFigures } | undefined
   /** How many workloads get series of their own. Those with the most calls in the last 15 minutes do. @defaultValue 100 */
   readonly maxWorkloads?: number | undefined
 }
@@ -39,7 +39,7 @@ export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monit
   checkInteger('maxWorkloads', maxWorkloads, { min: 0 })
   const tally = new Tally(node.id)
   const healthOf = async (operation: 'status' | 'fleet'): Promise<Health | undefined> => {
-    const result = await node.operations.call(operation).catch(() => undefined)
+    const result = await node.operations.call(operation, operation === 'status' ? { brief: true } : { limit: 0 }).catch(() => undefined)
     return isHealth(result) ? result : undefined
   }
   const closed = plain('the node is closed')
@@ -53,14 +53,14 @@ export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monit
         return {
           status: 200,
           type: EXPOSITION_TYPE,
-          body: expose({ node, status, fleet, tally, workloads, control: options.control?.stats() }),
+          body: expose({ node, status, fleet, tally, workloads, control: options.control?.stats({ statesOnlyOnLeader: true }) }),
         }
       },
       '/healthz': async () => ((await healthOf('status')) === undefined ? closed : plain()),
       async '/readyz'() {
         const status = await healthOf('status')
         if (status === undefined) return closed
-        const { disk, isDraining } = node.fleet.nodes().find(({ isSelf }) => isSelf) ?? {}
+        const { disk, isDraining } = node.fleet.nodes(node.id)[0] ?? {}
         if (isDraining) return plain('the node is draining')
         if (disk === 'failed') return plain('the disk of the node has failed')
         if (status.group?.hasMajority === false) return plain('the node reaches no majority of its group')

@@ -1,4 +1,4 @@
-import type { DiskStatus, DwcpNode, Health, WorkloadFigures } from '@dwcp/core/internal'
+import type { DiskStatus, DwcpNode, FleetCounts, Health, WorkloadFigures, WorkloadStatus } from '@dwcp/core/internal'
 import { listen } from './channels.js'
 import { Histogram } from './histogram.js'
 
@@ -22,9 +22,13 @@ export interface ControlFigures {
 /** All that one scrape reads. */
 export interface Sample {
   readonly node: DwcpNode
-  /** The health of the node and its group. */
-  readonly status: Health & { readonly certificateEndsMs?: number; readonly disks?: readonly DiskStatus[] }
-  readonly fleet: Health
+  /** The health of the node and its group, and the workloads that it owns. */
+  readonly status: Health & {
+    readonly certificateEndsMs?: number
+    readonly disks?: readonly DiskStatus[]
+    readonly workloads?: readonly WorkloadStatus[]
+  }
+  readonly fleet: Health & { readonly counts?: FleetCounts }
   readonly tally: Tally
   readonly workloads: { readonly listed: readonly WorkloadFigures[]; readonly unlisted: number }
   readonly control: ControlFigures | undefined

@@ -88,7 +88,8 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
     type: 'counter',
     help: 'How often the command of each image with `--restart` was started again since its machine was last off.',
     labels: ['workload'],
-    read: ({ node }) => node.workloads().flatMap(({ id, restarts }): Series[] => (restarts === undefined ? [] : [[restarts, id]])),
+    read: ({ status: { workloads = [] } }) =>
+      workloads.flatMap(({ id, restarts }): Series[] => (restarts === undefined ? [] : [[restarts, id]])),
   },
   {
     name: 'dwcp_workloads_unlisted',

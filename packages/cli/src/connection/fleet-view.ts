@@ -1,4 +1,5 @@
 import type {
+  FleetCounts,
   FleetLinkStatus,
   FleetMember,
   FleetWorkload,
@@ -22,4 +23,7 @@ export interface FleetView extends Partial<Health> {
   readonly links: readonly FleetLinkStatus[]
   readonly relayed?: readonly RelayedLink[]
   readonly unreachable?: readonly UnreachablePair[]
+  readonly counts?: FleetCounts
+  /** Set if the lists of nodes, workloads and links are only a part of the fleet. Only `counts` then tells of all. */
+  readonly isPage?: boolean
 }

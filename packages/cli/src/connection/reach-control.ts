@@ -18,7 +18,7 @@ export async function withControl(
   const { ControlClient } = await import('@dwcp/control/client')
   // A tenant may not ask for the fleet, so with one API that is done only to explain an error.
   const url = onlyApiIn(dir)
-  using node = await (url === undefined ? reachFleet(dir) : reachNode(url))
+  using node = await (url === undefined ? reachFleet(dir, 0) : reachNode(url))
   try {
     await run(new ControlClient((...call) => node.caller.call(...call)), outputFor(json), node.caller)
   } catch (error) {

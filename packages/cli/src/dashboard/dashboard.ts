@@ -3,6 +3,7 @@ import { createServer } from 'node:http'
 import { hostname } from 'node:os'
 import { messageOf, writeAddress } from '@dwcp/base'
 import { type Address, isDwcpError } from '@dwcp/interface'
+import { DASHBOARD_LIMIT } from '../connection/fleet-counts.js'
 import { reachFleet } from '../connection/reach-fleet.js'
 import { reachNode } from '../connection/state-directory.js'
 import { usageError } from '../errors.js'
@@ -57,7 +58,7 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
 
 async function openFeed(directories: readonly string[]): Promise<FleetFeed> {
   try {
-    const { caller, directory, view } = await reachFleet(directories)
+    const { caller, directory, view } = await reachFleet(directories, DASHBOARD_LIMIT)
     caller.close()
     return new FleetFeed(directory, view, false)
   } catch (error) {

@@ -1,7 +1,9 @@
 import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller, isUnknownOperation } from '../connection/call.js'
+import { countOf, DASHBOARD_LIMIT, talliesOf } from '../connection/fleet-counts.js'
 import type { FleetView } from '../connection/fleet-view.js'
+import { callForPage } from '../connection/reach-fleet.js'
 import { reachNode } from '../connection/state-directory.js'
 import { cliError } from '../errors.js'
 import type { DashboardState } from './dashboard-state.js'
@@ -26,7 +28,7 @@ async function askForFleet(caller: ControlCaller, isTenant: boolean, signal: Abo
   using limit = new LinkedAbort(signal).abortAfter(systemClock, ANSWER_TIMEOUT_MS, () =>
     cliError('ERR_CLI_CONTROL', 'the node does not answer'),
   )
-  return await unlessAborted(limit.signal, isTenant ? askForTenant(caller) : caller.call('fleet').then(asFleet))
+  return await unlessAborted(limit.signal, isTenant ? askForTenant(caller) : callForPage(caller, 'fleet', DASHBOARD_LIMIT).then(asFleet))
 }
 
 /** Follows a node's fleet through one control connection, however many browsers watch. */
@@ -88,11 +90,13 @@ export class FleetFeed {
     const { isTenant = false } = this.#state
     const show = (fleet: FleetView): void => this.#set({ fleet, isTenant, isNodeLost: false })
     if (!isTenant)
-      node.caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
+      callForPage(node.caller, 'fleet-watch', DASHBOARD_LIMIT, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) =>
+        lost.abort(error),
+      )
     // Bounded by the signal. A node that hangs keeps its socket open, so only asking shows that it is lost.
     for (;;) {
-      const { nodes, workloads } = this.#state.fleet
-      const bySizeMs = POLL_ENTRY_MS * (nodes.length + workloads.length)
+      const { fleet: last } = this.#state
+      const bySizeMs = POLL_ENTRY_MS * (countOf(talliesOf(last)) + last.workloads.length)
       await sleep(systemClock, Math.min(POLL_MAX_MS, Math.max(POLL_MS, bySizeMs)), lost.signal)
       const asked = this.#state
       const fleet = await askForFleet(node.caller, isTenant, lost.signal)

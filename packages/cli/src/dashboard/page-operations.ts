@@ -14,6 +14,7 @@ const FOR_VIEWERS = [
   'figures',
   'flags',
   'flags.rollout-status',
+  'fleet',
   'jobs.list',
   'peer.list',
   'snapshot.list',

@@ -7,17 +7,17 @@ import { expect, onTestFinished, test } from 'vitest'
 import { runDashboard } from '../../src/dashboard/dashboard.ts'
 import { createOutput } from '../../src/terminal/output.ts'
 import { hasChromium, launchChromium } from '../chromium.ts'
-import { largeFleet } from '../large-fleet.ts'
+import { largeFleet, pageOfLargeFleet } from '../large-fleet.ts'
 
-test.runIf(hasChromium && IS_WHOLE)(
-  'the dashboard lists 500 nodes page by page, with the sick ones first, and draws no links',
-  async () => {
+test.runIf(hasChromium && IS_WHOLE).each([false, true])(
+  'the dashboard lists 500 nodes page by page, with the sick ones first, and draws no links (the node sends a page: %s)',
+  async (isPaged) => {
     const home = await mkdtemp(join(tmpdir(), 'dwcp-dashboard-'))
     onTestFinished(() => rm(home, { recursive: true, force: true }))
     const fleet = largeFleet()
     const nodes = fleet.nodes.map(({ id, state }) => ({ id, state: state === 'alive' ? 'obeys' : 'silent' }))
     await using _socket = await openControlSocket(home, {
-      fleet: async () => fleet,
+      fleet: async (args) => (isPaged ? pageOfLargeFleet(args) : fleet),
       'fleet-watch': async () => undefined,
       whoami: async () => ({}),
       flags: async () => ({ flags: {}, orders: [], nodes }),
@@ -43,7 +43,8 @@ test.runIf(hasChromium && IS_WHOLE)(
     await see('.totals', /900 of 1,000 running.*100 down.*450 of 500/)
     expect(await countElements()).toBeLessThan(2000)
     await page.getByRole('link', { name: 'All 500 nodes' }).click()
-    await see('section[aria-label=Nodes]', /449 alive, 50 gone, 1 disk full.*node-7\s*disk full.*node-450\s*gone.*1–25 of 500/)
+    await see('section[aria-label=Nodes]', /449 alive, 50 gone, 1 disk full.*node-7\s*disk full.*node-450\s*gone.*1–25 of \d+/)
+    await see('section[aria-label=Nodes]', isPaged ? 'of 151' : 'of 500')
     await see('[aria-label=Links]', /Links of node-0.*1–25 of 445/)
     expect(await page.locator('.picture').count()).toBe(0)
     expect(await countElements()).toBeLessThan(2000)
@@ -52,6 +53,13 @@ test.runIf(hasChromium && IS_WHOLE)(
     await page.getByRole('radio', { name: 'node-342' }).check()
     expect(await page.locator('[name=node]').count()).toBe(5)
     await see('.details', /node-342.*room-342, room-792/)
+    await page.getByLabel('Filter nodes').fill('')
+    await see('.details', /node-342.*room-342, room-792/)
+    await page.locator('nav').getByText('Workloads').click()
+    await page.getByLabel('Filter workloads').fill('room-799')
+    await page.getByRole('link', { name: 'room-799' }).click()
+    await see('[aria-label=Copies]', /node-349\s*owner/)
+    await page.locator('nav').getByText('Nodes').click()
     await page.setViewportSize({ width: 360, height: 700 })
     await expect.poll(() => page.evaluate('document.documentElement.scrollWidth - innerWidth'), { timeout: 30_000 }).toBeLessThanOrEqual(0)
     await page.locator('nav').getByText('Cluster').click()

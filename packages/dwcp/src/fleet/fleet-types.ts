@@ -62,6 +62,19 @@ export interface FleetMember {
   readonly reputation: number
 }
 
+/** The nodes that are alike in these fields: how many they are, and the sums of their `capacity` and of what is `free`. */
+export interface NodeTally
+  extends Pick<FleetMember, 'state' | 'isDraining' | 'isHidden' | 'disk' | 'domain' | 'version' | 'capacity' | 'free'> {
+  readonly count: number
+}
+
+/** What the operation `fleet` counts. */
+export interface FleetCounts {
+  readonly nodes: readonly NodeTally[]
+  /** How many workloads have each status. */
+  readonly workloads: Readonly<Record<string, number>>
+}
+
 /** A workload that runs somewhere in the fleet. */
 export interface FleetWorkload {
   readonly id: WorkloadId
@@ -215,6 +228,8 @@ export interface NodeFleet {
   readonly name: string
   /** All nodes, this one included, sorted by name, or `only` that one. Nodes that are gone stay listed for a while. */
   nodes(only?: NodeId): readonly FleetMember[]
+  /** How many of those nodes are in each state. */
+  nodeCounts(): Readonly<Record<MemberState, number>>
   /** The workloads of all nodes that are not gone, sorted by name. */
   workloads(): readonly FleetWorkload[]
   /** What the nodes that are listed as gone had when they were last heard. */

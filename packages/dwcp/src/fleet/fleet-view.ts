@@ -111,12 +111,12 @@ export class FleetView implements Disposable {
 
   /** What the other nodes that are not gone have published. During a migration, two may list the same workload. */
   workloadsOfOthers(): readonly PublishedWorkload[] {
-    return this.#published().filter(({ node }) => this.isMember(node))
+    return this.#published((node) => this.isMember(node))
   }
 
   /** What the nodes that are listed as gone have published last. */
   workloadsOfGone(): readonly PublishedWorkload[] {
-    return this.#published().filter(({ node }) => this.#parts.membership.member(node)?.state === 'gone')
+    return this.#published((node) => this.#byState.gone.has(node))
   }
 
   /** The disks that other nodes have published, whether these are gone or not. */
@@ -372,8 +372,8 @@ export class FleetView implements Disposable {
   }
 
   /** The workloads that other nodes have published, whether these are gone or not. */
-  #published(): readonly PublishedWorkload[] {
-    return this.#ofOthers('workloads').flatMap(([node, record]) => this.#workloadIn(record, node))
+  #published(isWanted?: (node: NodeId) => boolean): readonly PublishedWorkload[] {
+    return this.#ofOthers('workloads', isWanted).flatMap(([node, record]) => this.#workloadIn(record, node))
   }
 
   /** A node that has restarted is heard to be alive before it is heard to have lost its programs. */

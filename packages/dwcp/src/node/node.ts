@@ -162,6 +162,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     fleet: {
       name: network.fleet,
       nodes: (only) => (only === undefined ? view.nodes() : view.named(only)),
+      nodeCounts: () => ({ alive: view.count('alive') + 1, suspect: view.count('suspect'), gone: view.count('gone') }),
       workloads: () => statuses.published(),
       workloadsOfGone: () => view.workloadsOfGone().map((one) => ({ id: one.id, node: one.node })),
       off: () => statuses.off(),

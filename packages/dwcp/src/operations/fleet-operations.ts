@@ -4,9 +4,10 @@ import { membersOf } from '../certificates/group-members.js'
 import { isUnrelated } from '../fleet/disk-records.js'
 import type { FleetMember } from '../fleet/fleet-types.js'
 import { ADMINISTER, type OperationParts, type Operations, operation, requireFollower, VIEW } from './entry/operation.js'
-import { Count, Described, Flag, NoArguments, NoResult, StatusName, Text } from './entry/schemas.js'
+import { Amount, Count, Described, Flag, NoArguments, NoResult, StatusName, Text } from './entry/schemas.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
 import { confirmRecords, ownRecordsIn } from './records/confirm-records.js'
+import { pageOf } from './records/fleet-page.js'
 import { changesBetween, changesFor, isOwnOf, NO_RECORDS, type Records, recordsFor } from './records/record-changes.js'
 import { SharedView } from './records/shared-view.js'
 
@@ -15,6 +16,18 @@ type Seen = Awaited<ReturnType<typeof viewOf>>
 /** The most nodes, and the most workloads, that one call may name. */
 const NAMES_MAX = 100
 
+const Resources = v.object({ cpuMilli: Amount, memoryBytes: Amount })
+const Tally = v.object({
+  count: Count,
+  state: Text,
+  isDraining: v.boolean(),
+  isHidden: Flag,
+  disk: v.optional(Text),
+  domain: v.optional(Text),
+  version: v.optional(Text),
+  capacity: v.optional(Resources),
+  free: v.optional(Resources),
+})
 const View = v.object({
   name: Text,
   self: Text,
@@ -27,11 +40,14 @@ const View = v.object({
   relayed: v.optional(v.array(Described('RelayedLink'))),
   unreachable: v.optional(v.array(Described('UnreachablePair'))),
   ...HEALTH_FIELDS,
+  counts: v.optional(v.object({ nodes: v.array(Tally), workloads: v.record(v.string(), Count) })),
+  isPage: Flag,
 })
 
 const Watched: v.GenericSchema<unknown, object> = View
 
 const Names = v.pipe(v.array(v.string()), v.maxLength(NAMES_MAX))
+const Page = v.object({ limit: v.optional(Count), match: v.optional(v.pipe(v.string(), v.maxLength(256))), names: v.optional(Names) })
 const RECORDS = {
   nodes: v.array(Described('FleetMember')),
   workloads: v.array(Described('WorkloadInfo')),
@@ -54,20 +70,20 @@ const recordsByView = new WeakMap<Seen, Records>()
 export const FLEET_OPERATIONS: Operations = {
   fleet: operation({
     summary:
-      'Describes the fleet as this node sees it, and what is wrong with it. `unloaded` has the workloads that have an owner and are in no other list.',
+      'Describes the fleet as this node sees it, and what is wrong with it. `unloaded` has the workloads that have an owner and are in no other list. With `limit`, it adds `counts`, and of a fleet with more than 200 nodes it lists only a page and sets `isPage`. A page has so many nodes and workloads of each state, so many more that have each word of `match`, and those with these `names`.',
     ...VIEW,
-    args: NoArguments,
+    args: Page,
     result: View,
-    handle: (_args, context) => viewOf(context),
+    handle: async (page, context) => pageOf(await viewOf(context), page),
   }),
 
   'fleet-watch': operation({
     summary: 'Sends the result of `fleet` as an event, at once and after each change.',
     ...VIEW,
-    args: NoArguments,
+    args: Page,
     result: NoResult,
     events: Watched,
-    handle: (_args, context) => sharedViewOf(context).follow(context, context.send),
+    handle: (page, context) => sharedViewOf(context).follow(context, (view) => context.send(pageOf(view, page))),
   }),
 
   'fleet.records': operation({
@@ -162,12 +178,15 @@ async function viewOf(parts: OperationParts) {
   // A node that was given up cannot withdraw what it has published.
   const ownerless = new Set(parts.fleet.statuses.lost())
   const workloads = fleet.workloads().filter((one) => !ownerless.has(one.id))
-  const listed = new Set([...workloads, ...down].map((one) => one.id))
+  const downIds = new Set(down.map((one) => one.id))
   const lost = new Set(down.flatMap((one) => (one.status === 'lost' ? [one.id] : [])))
   // These have an owner that has not loaded them, or of which gossip has no news. Outside a group, such a one may have ended.
-  const unloaded = parts.node
-    .workloads()
-    .filter((one) => one.state !== 'ended' && (one.status !== 'unknown' || group !== undefined) && !listed.has(one.id))
+  const listed = new Set(workloads.map((one) => one.id))
+  const unloaded = parts.runtime.ownership
+    .allKnown()
+    .filter(({ ended, workload }) => ended === undefined && !listed.has(workload) && !downIds.has(workload))
+    .flatMap(({ workload }) => parts.node.workloads(workload))
+    .filter((one) => one.state !== 'ended' && (one.status !== 'unknown' || group !== undefined))
     .map((one) => ({ id: one.id, ...withoutUndefined({ uid: one.uid }), node: one.owner ?? id, status: one.status }))
   return {
     name: fleet.name,

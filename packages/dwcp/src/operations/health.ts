@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { credentialsOf, unlessLate, withoutUndefined } from '@dwcp/base'
+import { credentialsOf, entriesOf, unlessLate, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { isLargeGroup, membersOf } from '../certificates/group-members.js'
@@ -42,7 +42,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   if (group?.hasMajority) await unlessLate(context.clock, RULES_MS, context.rules.refresh(''))
   const inScope = (id: NodeId): boolean => scope === 'fleet' || id === node.id
   const members = context.group === undefined ? [] : membersOf(context.group.group)
-  const nodes = node.fleet.nodes()
+  const silent = group === undefined ? [] : [...new Set(members).difference(new Set(group.answering))]
   const running = node.fleet.workloads()
   const down = downWorkloads(parts, running, scope)
   const waiting = scope === 'fleet' ? down.filter(({ isDurable }) => isDurable).slice(0, REPLICAS_ASKED.workloads) : []
@@ -60,16 +60,16 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   const isMissed = ({ id, isDraining, state }: FleetMember): boolean =>
     state !== 'alive' &&
     !isDraining &&
-    !members.includes(id) &&
     !(group && fleet.view.metadata(id)?.isInGroup) &&
+    !members.includes(id) &&
     !isRevoked(id, context.options)
   const problems: Problem[] = [
-    ...(group === undefined ? [] : groupProblems(group, members)),
-    ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
+    ...(group === undefined ? [] : groupProblems(group, silent)),
+    ...(scope === 'fleet' ? node.fleet.nodes().filter(isMissed).map(nodeProblem) : []),
     ...linkProblems(node.fleet.unreachable().filter(({ from, to }) => inScope(from) || inScope(to))),
     ...lost.map((one) => lossProblem(one, parts)),
     ...down.map((one) => downProblem(one, badReplicas.get(one))),
-    ...running.filter((one) => inScope(one.node)).flatMap((one) => [...workloadProblems(one), ...bridgeProblems(one, nodes, parts)]),
+    ...running.filter((one) => inScope(one.node)).flatMap((one) => [...workloadProblems(one), ...bridgeProblems(one, parts)]),
     ...fleet.disks
       .problems()
       .filter((one) => inScope(one.node) && !(one.kind === 'workload' && lost.some(({ id }) => id === one.workload))),
@@ -87,15 +87,15 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
 }
 
 /** @throws `ERR_CORE_NO_GROUP` */
-export async function groupHealthOf({ node, context: { network } }: OperationParts): Promise<GroupHealth> {
+export async function groupHealthOf({ node, context: { network }, fleet: { view } }: OperationParts): Promise<GroupHealth> {
   const isInTouch = (await contactOf(node)) === 'in touch'
   const { leader, members, protocol, role, silent } = node.group.status()
-  const states = new Map(node.fleet.nodes().map(({ id, state }) => [id, state]))
-  const isAlive = (id: NodeId): boolean => (states.get(id) ?? 'alive') === 'alive'
+  const unheard = new Set(silent)
+  const isAlive = (id: NodeId): boolean => view.isAlive(id) || view.member(id) === undefined
   // A link that drops all packets stays up for a while, and gossip goes around it.
-  const answers = (id: NodeId): boolean => id === node.id || (network.isConnected(id) && isAlive(id) && !silent?.includes(id))
+  const answers = (id: NodeId): boolean => id === node.id || (network.isConnected(id) && isAlive(id) && !unheard.has(id))
   // A follower needs a link only to its leader, and hears of the others by gossip.
-  const counts = role === 'leader' ? answers : (id: NodeId): boolean => answers(id) || states.get(id) === 'alive'
+  const counts = role === 'leader' ? answers : (id: NodeId): boolean => view.isAlive(id) || answers(id)
   const hasQuorum = (voters: readonly NodeId[]): boolean => {
     const liars = protocol === 'pbft' ? Math.floor((voters.length - 1) / 3) : 0
     return voters.length === 0 || 2 * voters.filter(counts).length > voters.length + liars
@@ -137,14 +137,13 @@ function downWorkloads(
     // A node that is stopped in an orderly way ends the workloads that cannot outlive it.
     .filter((one) => one.durable !== undefined || one.outlivesNode || !view.metadata(one.node)?.isDraining)
     .map((one) => ({ id: one.id, node: one.node, isDurable: one.durable !== undefined }))
-  const names = new Set(running.map(({ id }) => id))
-  return [...agreed, ...published].flatMap((one) => (names.has(one.id) ? [] : [{ ...one, status: deriveStatus({ isOwnerSilent: true }) }]))
+  return [...agreed, ...published].flatMap((one) =>
+    entriesOf(running, one.id).length > 0 ? [] : [{ ...one, status: deriveStatus({ isOwnerSilent: true }) }],
+  )
 }
 
-function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, members: readonly NodeId[]): readonly Problem[] {
-  const silent = members
-    .filter((id) => !answering.includes(id))
-    .map((id) => ({ kind: 'member', node: id, message: `member ${id} does not answer` }))
+function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, silentMembers: readonly NodeId[]): readonly Problem[] {
+  const silent = silentMembers.map((id) => ({ kind: 'member', node: id, message: `member ${id} does not answer` }))
   if (hasMajority) return silent
   const count = `${voters.filter((id) => answering.includes(id)).length} of ${voters.length} voters answer`
   const isEnough = 2 * voters.filter((id) => answering.includes(id)).length > voters.length
@@ -212,13 +211,9 @@ function workloadProblems({ id, node, status, durable, migration, condition: gue
 }
 
 /** A guest outlives its node's process and its tenant's spec, so it may be on a bridge that it would no longer get. */
-function bridgeProblems(
-  { bridge, id, node }: FleetWorkload,
-  nodes: readonly FleetMember[],
-  { context }: OperationParts,
-): readonly Problem[] {
+function bridgeProblems({ bridge, id, node }: FleetWorkload, { context, fleet }: OperationParts): readonly Problem[] {
   if (bridge === undefined) return []
-  const host = nodes.find((one) => one.id === node)
+  const [host] = fleet.view.named(node)
   const why =
     context.rules.whyNoBridge(id, bridge.name) ?? (whyNoBridge(host, bridge.name) && `${node} lacks --allow-bridge ${bridge.name}`)
   const message = `${id} on ${node} is still on the bridge ${bridge.name}, and could not start there again: ${why}`

@@ -7,7 +7,7 @@ import { loadProgram } from '../programs/operations/program-file.js'
 import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
-import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, StartedStatus, Status, Text } from './entry/schemas.js'
+import { Amount, Base64, Count, Described, EnvValues, Flag, Placement, StartedStatus, Status, Text } from './entry/schemas.js'
 import { throttle } from './entry/throttle.js'
 import { Digest, gatherUpload } from './entry/uploads.js'
 import { certificateEndOf, HEALTH_FIELDS, hasUserKey, healthOf } from './health.js'
@@ -53,9 +53,10 @@ const Run = v.object({
 /** The operations on a node and its workloads. */
 export const WORKLOAD_OPERATIONS: Operations = {
   status: operation({
-    summary: 'Describes the node, its workloads, its links, its flags, and what is wrong with it or its group.',
+    summary:
+      'Describes the node, its workloads, its links, its flags, and what is wrong with it or its group. With `brief`, it lists no links, and only the workloads that it owns.',
     ...VIEW,
-    args: NoArguments,
+    args: v.object({ brief: Flag }),
     result: v.object({
       id: Text,
       pid: Count,
@@ -70,8 +71,10 @@ export const WORKLOAD_OPERATIONS: Operations = {
       hasUserKey: v.optional(v.boolean()),
       ...HEALTH_FIELDS,
     }),
-    async handle(_args, context) {
-      const { node } = context
+    async handle({ brief }, context) {
+      const { node, runtime } = context
+      const owned = (): ReturnType<typeof node.workloads> =>
+        runtime.ownership.allKnown(node.id).flatMap(({ ended, workload }) => (ended === undefined ? node.workloads(workload) : []))
       await unlessLate(context.context.clock, READ_DISKS_MS, context.fleet.disks.local.readAll())
       const { group, down, problems } = await healthOf(context, 'node')
       return {
@@ -79,9 +82,9 @@ export const WORKLOAD_OPERATIONS: Operations = {
         pid: process.pid,
         doors: node.publishedPorts(),
         address: node.address,
-        workloads: node.workloads(),
+        workloads: brief ? owned() : node.workloads(),
         off: node.fleet.off().filter((one) => one.node === node.id),
-        links: node.links().map((link) => ({ ...link, forecast: node.forecast(link.peer, { horizonMs: FORECAST_MS }) })),
+        links: (brief ? [] : node.links()).map((link) => ({ ...link, forecast: node.forecast(link.peer, { horizonMs: FORECAST_MS }) })),
         flags: node.flags(),
         disks: context.context.diskWatch.statuses(),
         ...withoutUndefined({ certificateEndsMs: certificateEndOf(context.context.options) }),

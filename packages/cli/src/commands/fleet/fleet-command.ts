@@ -1,10 +1,10 @@
 import type { Command } from '../../command.js'
 import type { FleetView } from '../../connection/fleet-view.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../../connection/node-flags.js'
-import { isFleetView, reachFleet } from '../../connection/reach-fleet.js'
+import { callForPage, isFleetView, reachFleet } from '../../connection/reach-fleet.js'
 import { listenForInterruption } from '../../terminal/interruption.js'
 import { checkProblems } from '../../terminal/problems.js'
-import { fleetLines } from './fleet-lines.js'
+import { fleetLines, SHORT_LIST_MAX } from './fleet-lines.js'
 
 interface FleetFlags extends DirectoryFlags {
   readonly watch?: boolean
@@ -35,11 +35,12 @@ export function addFleetCommand(program: Command): void {
         output.lines(lines)
         shown = lines.join('\n')
       }
-      using node = await reachFleet(dir)
+      const limit = all || output.json ? undefined : SHORT_LIST_MAX
+      using node = await reachFleet(dir, limit)
       const { caller, view } = node
       try {
         if (watch) {
-          await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(event) })
+          await callForPage(caller, 'fleet-watch', limit, { signal, onEvent: (event) => isFleetView(event) && print(event) })
         } else print(view)
         if (check) checkProblems(view.self, view.problems)
       } catch (error) {

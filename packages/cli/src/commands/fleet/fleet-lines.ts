@@ -1,5 +1,7 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, FleetWorkload, NodeResources, RelayedLink } from '@dwcp/core'
+import type { NodeTally } from '@dwcp/core/internal'
+import { countedStatuses, talliesOf, wordsOf } from '../../connection/fleet-counts.js'
 import type { FleetView } from '../../connection/fleet-view.js'
 import { toneOf } from '../../dashboard/spec-tones.js'
 import { firstOfEach, moreLines, tallyText } from '../../terminal/large-lists.js'
@@ -14,10 +16,13 @@ interface WorkloadEntry {
   readonly cells: readonly string[]
 }
 
+type NodeState = Omit<NodeTally, 'count'>
+
+const UNRELATED = 'with unrelated disks'
 /** A fleet with more nodes or workloads than these is summed up. */
 const SMALL_FLEET = { nodes: 50, workloads: 200 }
 /** A summary has the whole of a list that is no longer than this. */
-const SHORT_LIST_MAX = 20
+export const SHORT_LIST_MAX = 20
 /** How many nodes or workloads of one state, or problems of one kind, a summary names. */
 const NAMED_MAX = 5
 /** How many links are named for one relay. `--json` has all of them. */
@@ -30,19 +35,23 @@ export function fleetLines(view: FleetView, isWhole: boolean): readonly string[]
   const { name, self, nodes, group, problems = [], relayed = [] } = view
   const workloads = workloadEntries(view)
   const relays = relayRows(relayed)
-  const isLarge = !isWhole && (nodes.length > SMALL_FLEET.nodes || workloads.length > SMALL_FLEET.workloads)
+  const tallies = talliesOf(view)
+  const states = wordsOf(tallies, ({ state }) => state)
+  const counted = countedStatuses(view)
+  const statuses = counted ? [...counted, ...(view.unrelatedDisks ?? []).map(() => UNRELATED)] : workloads.map(statusOf)
+  const isLarge = !isWhole && (states.length > SMALL_FLEET.nodes || statuses.length > SMALL_FLEET.workloads)
   const isSummed = (list: readonly unknown[]): boolean => isLarge && list.length > SHORT_LIST_MAX
   const told = isSummed(problems) ? firstOfEach(problems, ({ kind }) => kind, NAMED_MAX) : problems
   const paragraphs = [
     [
-      `fleet ${name}, as ${self} sees it: ${nodes.filter(({ state }) => state === 'alive').length} of ${nodes.length} alive`,
+      `fleet ${name}, as ${self} sees it: ${states.filter((state) => state === 'alive').length} of ${states.length} alive`,
       ...(group === undefined ? [] : [`group: ${groupText(group)}`]),
-      ...(isSummed(nodes) ? nodeSummary(view) : nodeTable(nodes, view)),
+      ...(isSummed(states) ? nodeSummary(view, tallies) : nodeTable(nodes, view)),
     ],
     isSummed(relays)
       ? [`${formatCount(relayed.length)} links go through ${formatCount(relays.length)} relays`]
       : tableOf(['relay', 'relayed links'], relays),
-    workloads.length === 0 ? ['no workloads'] : isSummed(workloads) ? workloadSummary(workloads) : workloadTable(workloads),
+    workloads.length === 0 ? ['no workloads'] : isSummed(statuses) ? workloadSummary(workloads, statuses) : workloadTable(workloads),
     [
       ...(isSummed(problems)
         ? [
@@ -75,34 +84,39 @@ const workloadTable = (workloads: readonly WorkloadEntry[]): readonly string[] =
     workloads.map(({ cells }) => cells),
   )
 
-function nodeSummary(view: FleetView): readonly string[] {
-  const present = view.nodes.filter(({ state }) => state !== 'gone')
+function nodeSummary(view: FleetView, tallies: readonly NodeTally[]): readonly string[] {
+  const present = tallies.filter(({ state }) => state !== 'gone')
   const sum = (part: 'free' | 'capacity', resource: keyof NodeResources): number =>
     present.reduce((total, node) => total + (node[part]?.[resource] ?? 0), 0)
   const cores = `${formatCount(sum('free', 'cpuMilli') / 1000)} of ${formatCount(sum('capacity', 'cpuMilli') / 1000)} cores`
   const memory = `${formatBytes(sum('free', 'memoryBytes'))} of ${formatBytes(sum('capacity', 'memoryBytes'))}`
-  const unwell = view.nodes.filter(({ state, disk, isDraining }) => state !== 'alive' || disk !== undefined || isDraining)
-  const named = firstOfEach(unwell, stateText, NAMED_MAX)
+  const isUnwell = ({ state, disk, isDraining }: NodeState): boolean => state !== 'alive' || disk !== undefined || isDraining
+  const named = firstOfEach(view.nodes.filter(isUnwell), stateText, NAMED_MAX)
   return [
-    `nodes: ${tallyText(view.nodes.map(stateText))}`,
+    `nodes: ${tallyText(wordsOf(tallies, stateText))}`,
     `versions: ${tallyText(
-      present.map(({ version = 'an unknown version' }) => version),
+      wordsOf(present, ({ version = 'an unknown version' }) => version),
       ' on ',
     )}`,
     `free: ${cores}, ${memory}`,
     ...nodeTable(named, view),
-    ...moreLines(unwell, named, 'nodes that need attention'),
+    ...moreLines(wordsOf(tallies.filter(isUnwell), stateText), named, 'nodes that need attention'),
   ]
 }
 
-function workloadSummary(workloads: readonly WorkloadEntry[]): readonly string[] {
-  const statusOf = ({ status = 'with unrelated disks' }: WorkloadEntry): string => status
-  const unwell = workloads.filter((one) => toneOf(statusOf(one)) !== 'alive')
-  const named = firstOfEach(unwell, statusOf, NAMED_MAX)
+const statusOf = ({ status = UNRELATED }: WorkloadEntry): string => status
+
+function workloadSummary(workloads: readonly WorkloadEntry[], statuses: readonly string[]): readonly string[] {
+  const isUnwell = (status: string): boolean => toneOf(status) !== 'alive'
+  const named = firstOfEach(
+    workloads.filter((one) => isUnwell(statusOf(one))),
+    statusOf,
+    NAMED_MAX,
+  )
   return [
-    `workloads: ${tallyText(workloads.map(statusOf))}`,
+    `workloads: ${tallyText(statuses)}`,
     ...workloadTable(named),
-    ...moreLines(unwell, named, 'workloads that need attention'),
+    ...moreLines(statuses.filter(isUnwell), named, 'workloads that need attention'),
   ]
 }
 
@@ -135,7 +149,7 @@ function nodeRow(member: FleetMember, view: FleetView): readonly string[] {
   ]
 }
 
-function stateText({ state, disk, isDraining, isHidden, domain = 'trusted' }: FleetMember): string {
+function stateText({ state, disk, isDraining, isHidden, domain = 'trusted' }: NodeState): string {
   return `${state}${isHidden ? ', hidden' : ''}${isDraining ? ', draining' : ''}${disk ? `, disk ${disk}` : ''}${domain === 'trusted' ? '' : `, ${domain}`}`
 }
 

@@ -8,13 +8,13 @@ import { Broadcast } from '../broadcast.js'
 import { bridgesIn } from '../kinds/kind-names.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
-import type { DiskFault } from '../workloads/health-types.js'
 import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 import type { NodeDisks } from './disk-records.js'
 import type { EarlyRecords } from './early-records.js'
 import { type Feature, supports } from './features.js'
 import { type FleetRecord, type HeldSnapshots, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
+import { MemberCensus } from './member-census.js'
 import { diskInWords, WAITS_FOR_DISK } from './node-filter.js'
 import { STARVED } from './starvation-watch.js'
 
@@ -37,17 +37,13 @@ export interface FleetViewParts {
 /** Puts together what membership and the shared state say of the fleet. */
 export class FleetView implements Disposable {
   readonly changes: Broadcast<FleetChange> = new Broadcast()
+  readonly census: MemberCensus = new MemberCensus()
   readonly #parts: FleetViewParts
   readonly #self: NodeId
   /** The records of the other nodes, by their lists. So a question about the nodes does not go through all workloads and links. */
   readonly #lists = new Map<string, Map<NodeId, Map<string, FleetRecord>>>()
   /** The nodes that have a record of each workload's key, so that a question about one workload does not go through all nodes. */
   readonly #publishers = new Map<string, Set<NodeId>>()
-  /** A node whose disk takes no writes cannot publish records. It says so in its membership record, which needs no disk. */
-  readonly #faults = new Map<NodeId, DiskFault>()
-  readonly #starved = new Set<NodeId>()
-  /** The other members by their states. */
-  readonly #byState = { alive: new Set<NodeId>(), suspect: new Set<NodeId>(), gone: new Set<NodeId>() }
   readonly #nodes = new SortedList((node) => this.named(node))
   readonly #workloads = new SortedList((workload) => this.#listedAs(workload))
   /** The records of this node's workloads when the list was last read. */
@@ -79,7 +75,8 @@ export class FleetView implements Disposable {
     const { domains, network, reputation } = this.#parts
     // No event tells of these, and a suspicion fades with time.
     for (const { domain, id, isSelf, mode, reputation: score } of this.#nodes.all())
-      if (!isSelf && (mode !== network.links.knownMode(id) || domain !== domains.of(id) || score !== reputation.score(id))) this.#nodes.mark(id)
+      if (!isSelf && (mode !== network.links.knownMode(id) || domain !== domains.of(id) || score !== reputation.score(id)))
+        this.#nodes.mark(id)
     this.#nodes.mark(this.#self)
     return this.#nodes.all()
   }
@@ -92,7 +89,7 @@ export class FleetView implements Disposable {
 
   /** How many of the other members are in a state, or are listed at all. */
   count(state?: MemberState): number {
-    return state === undefined ? this.count('alive') + this.count('suspect') + this.count('gone') : this.#byState[state].size
+    return this.census.count(state)
   }
 
   /** Another node that takes part in gossip. Unlike `nodes`, this does not ask for this node's records, so those may use it. */
@@ -116,7 +113,7 @@ export class FleetView implements Disposable {
 
   /** What the nodes that are listed as gone have published last. */
   workloadsOfGone(): readonly PublishedWorkload[] {
-    return this.#published((node) => this.#byState.gone.has(node))
+    return this.#published((node) => this.#parts.membership.member(node)?.state === 'gone')
   }
 
   /** The disks that other nodes have published, whether these are gone or not. */
@@ -146,7 +143,7 @@ export class FleetView implements Disposable {
     const told = this.#liveRecords('warnings').flatMap(([node, one]) =>
       'warnings' in one ? one.warnings.map((each) => ({ ...each, node })) : [],
     )
-    const untold = [...this.#faults]
+    const untold = [...this.census.faults]
       .filter(([node]) => this.isMember(node) && !told.some((one) => one.node === node && one.kind === 'disk'))
       .map(([node, fault]) => ({ kind: 'disk', node, message: `${diskInWords(fault)}; "dwcp ps" there says more` }))
     return [...told, ...untold, ...this.starved().map((node) => ({ ...STARVED, node }))]
@@ -154,7 +151,7 @@ export class FleetView implements Disposable {
 
   /** The other members whose membership records say that they are starved. */
   starved(): readonly NodeId[] {
-    return [...this.#starved].filter((node) => this.isMember(node))
+    return [...this.census.starved].filter((node) => this.isMember(node))
   }
 
   /** What another node says of a workload that it owns and has not loaded. An older one only warns of those that it cannot load. */
@@ -316,14 +313,8 @@ export class FleetView implements Disposable {
   }
 
   #noteMember(node: NodeId): void {
-    const { state } = this.#parts.membership.member(node) ?? {}
-    for (const nodes of Object.values(this.#byState)) nodes.delete(node)
-    if (state !== undefined) this.#byState[state].add(node)
-    const { disk: fault, isStarved } = (node === this.#self ? undefined : this.metadata(node)) ?? {}
-    if (isStarved) this.#starved.add(node)
-    else this.#starved.delete(node)
-    if (fault === undefined) this.#faults.delete(node)
-    else this.#faults.set(node, fault)
+    const member = this.#parts.membership.member(node)
+    this.census.note(node, member?.state, member && parseMetadata(member.metadata))
     this.#nodes.mark(node)
     for (const key of this.#lists.get('workloads')?.get(node)?.keys() ?? []) this.#markWorkload(key)
   }
@@ -349,9 +340,9 @@ export class FleetView implements Disposable {
 
   /** Corrects what such nodes have published last: their durable workloads have been taken over, or answer nothing. */
   #corrected(all: readonly PublishedWorkload[]): readonly PublishedWorkload[] {
-    if (this.#faults.size === 0) return all
+    if (this.census.faults.size === 0) return all
     return all.flatMap((one) => {
-      const fault = this.#faults.get(one.node)
+      const fault = this.census.faults.get(one.node)
       if (fault === undefined || one.durable === undefined) return [one]
       if (all.some(({ epoch, id }) => id === one.id && epoch > one.epoch)) return []
       if (fault === 'full') return [one]

@@ -5,7 +5,7 @@ import { usesV3 } from '../flags/flags.js'
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { FleetRequest, Needs } from '../fleet/fleet-messages.js'
-import type { PlacementChoice } from '../fleet/fleet-types.js'
+import type { FleetMember, PlacementChoice } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import type { Launch } from '../fleet/launches.js'
 import { whyNoBridge } from '../fleet/node-filter.js'
@@ -14,6 +14,7 @@ import { whyNoLink } from '../fleet/why-unreachable.js'
 import { hasFurtherImages } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
+import { KeeperRing } from '../scheduling/keeper-ring.js'
 import { LACKS_OPTIONS, whyCannotRun } from '../scheduling/why-cannot-run.js'
 import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { programOfShard } from '../workloads/shard-count.js'
@@ -39,10 +40,12 @@ const REFUSALS: readonly unknown[] = [
 export class Scheduler {
   readonly #parts: SchedulerParts
   readonly #self: NodeId
+  readonly #ring: KeeperRing
 
   constructor(self: NodeId, parts: SchedulerParts) {
     this.#self = self
     this.#parts = parts
+    this.#ring = new KeeperRing(self)
   }
 
   /** Whether a target means the best node. A node that is really called `auto` comes first. */
@@ -69,15 +72,18 @@ export class Scheduler {
     const serviceOf = (workload: WorkloadId): string => rules.specOf(workload) ?? programOfShard(workload)
     const placesOf = (service: string): (readonly [WorkloadId, NodeId])[] =>
       view.workloads().flatMap(({ id, migration, node }) => (serviceOf(id) === service ? [[id, migration?.to ?? node] as const] : []))
-    const options = { isV3: usesV3(flags.status.flags, 'placement', this.#self), links: view.links(), placesOf }
+    // Links bear only on how long a move takes.
+    const links = task.from === undefined ? [] : view.links()
+    const options = { isV3: usesV3(flags.status.flags, 'placement', this.#self), links, placesOf }
     const request = { ...task, service: serviceOf(task.workload) }
-    const ruledOut = (id: NodeId): string | undefined => {
-      if (group !== undefined) return membersOf(group.group).includes(id) ? undefined : 'it is not in the group'
+    const ruledOut = (id: NodeId, members: ReadonlySet<NodeId> | undefined): string | undefined => {
+      if (members !== undefined) return members.has(id) ? undefined : 'it is not in the group'
       return view.metadata(id)?.isInGroup ? 'it is in a group' : undefined
     }
     // Ends when `chooseNode` throws at the latest, since each pass rules out a node.
     for (;;) {
-      const whyNot = (id: NodeId): string | undefined => refused.get(id) ?? ruledOut(id)
+      const members = group && new Set(membersOf(group.group))
+      const whyNot = (id: NodeId): string | undefined => refused.get(id) ?? ruledOut(id, members)
       const prepared = this.#parts.standbys.status(task.workload)?.to
       const placement =
         prepared !== undefined && view.isAlive(prepared) && whyNot(prepared) === undefined
@@ -96,16 +102,30 @@ export class Scheduler {
     }
   }
 
-  /** The other members that could keep a copy of a workload and take it over, the best first. */
+  /** The other members that could keep a copy of a workload and take it over, the best first. Of a large group, these are the nearest. */
   replicaCandidates(workload: WorkloadId): readonly NodeId[] {
     const { group, ownership, room, view } = this.#parts
-    const members = new Set(group && membersOf(group.group))
-    const isLarge = group !== undefined && isLargeGroup(group.group)
-    const nodes = view.nodes().filter(({ id }) => members.has(id) && this.#whyNotAllowed(workload, id) === undefined)
-    return chooseKeepers(nodes, room.needsOf(workload), ownership.allKnown(), ownership.known(workload)?.keepers, isLarge)
+    if (group === undefined) return []
+    const members = membersOf(group.group)
+    const isLarge = isLargeGroup(group.group)
+    const needs = room.needsOf(workload)
+    const { keepers = [], owner = this.#self } = ownership.known(workload) ?? {}
+    const allowed = (id: NodeId): FleetMember | undefined => view.named(id).find(() => this.#whyNotAllowed(workload, id) === undefined)
+    // The sites of these count, however far they are on the ring.
+    const present = new Set([this.#self, owner, ...keepers].filter((id) => members.includes(id)))
+    const nearest = this.#ring.nearest(members, {
+      candidate(id) {
+        const node = present.has(id) ? undefined : allowed(id)
+        return node && whyNoCopies(node, needs) === undefined ? node : undefined
+      },
+      siteOf: (id) => view.census.siteOf(id),
+      siteCount: view.census.siteCount,
+    })
+    const nodes = [...[...present].flatMap((id) => allowed(id) ?? []), ...nearest].sort((one, other) => (one.id < other.id ? -1 : 1))
+    return chooseKeepers(nodes, needs, ownership.allKnown(isLarge ? this.#self : undefined), keepers, isLarge)
   }
 
-  /** Why a member is not among the `replicaCandidates`. Undefined if it is. */
+  /** Why a member could not keep a copy. Undefined if it could. */
   whyNoKeeper(workload: WorkloadId, member: NodeId): string | undefined {
     const { room, view } = this.#parts
     const node = view.member(member)

@@ -1,9 +1,9 @@
-import { hash } from 'node:crypto'
 import type { Grant, NodeId } from '@dwcp/interface'
 import type { Needs } from '../fleet/fleet-messages.js'
 import type { FleetMember } from '../fleet/fleet-types.js'
 import { siteOf, whyIneligible } from '../fleet/node-filter.js'
 import { whyUnfit } from '../fleet/room.js'
+import { placeOnRing } from './keeper-ring.js'
 
 /** In a large group, a node keeps so many copies for one owner before the next node gets any. */
 const COPIES_PER_NEIGHBOUR = 4
@@ -53,9 +53,6 @@ function byNeighbourhood(self: NodeId, grants: readonly Grant[]): (node: NodeId)
   const own = placeOnRing(self)
   return (node) => Math.floor(copiesOn(node) / COPIES_PER_NEIGHBOUR) + ((placeOnRing(node) - own + 1) % 1)
 }
-
-/** A number from 0 up to 1. Names that follow each other often share a rack, and a hash parts them. */
-const placeOnRing = (node: NodeId): number => Number.parseInt(hash('sha256', node).slice(0, 12), 16) / 2 ** 48
 
 /** @returns the new count */
 function countUp(counts: Map<string, number>, key: string): number {

@@ -166,6 +166,9 @@ importers:
       '@dwcp/wasm':
         specifier: workspace:*
         version: link:../packages/wasm
+      '@msgpack/msgpack':
+        specifier: 3.1.5
+        version: 3.1.5
       '@peculiar/x509':
         specifier: 2.2.0
         version: 2.2.0

@@ -1,11 +1,11 @@
-import { defineConfig } from 'tsup'
+import { defineConfig, type Options } from 'tsup'
 
-/** Files are not bundled, because the suites start each other's files as processes. `dist` mirrors the folders. */
-export default defineConfig({
-  entry: ['{corpora,harness,paths,suites,wanlab}/**/*.ts', '!**/*.test.ts'],
+/** It takes inner files of the packages, so it alone is bundled. */
+const WIRE = 'suites/fleet/stand-ins/wire.ts'
+
+const common: Options = {
   outDir: 'dist',
   format: ['esm'],
-  bundle: false,
   dts: false,
   // `dist` is not cleaned, because a benchmark may be running from it.
   clean: false,
@@ -13,5 +13,12 @@ export default defineConfig({
   target: 'node26',
   esbuildOptions(options) {
     options.outbase = '.'
+    options.conditions = ['@dwcp/source']
   },
-})
+}
+
+/** Files are not bundled, because the suites start each other's files as processes. `dist` mirrors the folders. */
+export default defineConfig([
+  { ...common, entry: ['{corpora,harness,paths,suites,wanlab}/**/*.ts', '!**/*.test.ts', `!${WIRE}`], bundle: false },
+  { ...common, entry: [WIRE], splitting: false },
+])

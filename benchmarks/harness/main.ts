@@ -53,7 +53,7 @@ pnpm bench report               writes the tables of README.md and docs/performa
   --only TEXT  only the contender TEXT, or those whose name holds it; may be repeated; nothing is kept
   --resume     only the cases that are not kept yet from this commit and machine
   --runs N     instead of each case's own number; kept from 3 on
-  --for TIME   how long a large fleet rests in the suite fleet, such as 90s, 30min or 12h
+  --for TIME   how long the 150 nodes rest in the suite fleet, such as 90s, 30min or 12h
   --json FILE  the results as JSON too: an array with one object for each suite, its rows in \`rows\`; - for stdout alone
   --list       the suites
   --help       this

@@ -4,6 +4,7 @@ import { idleCase } from './fleet/idle-case.js'
 import { type PlaneSize, planeCase } from './fleet/plane-case.js'
 import { releaseCase } from './fleet/release-case.js'
 import { type FleetSize, sizeCase } from './fleet/size-case.js'
+import { standInCase } from './fleet/stand-in-case.js'
 import { canGoOn } from './machines.js'
 
 const USUAL = { nodesInProcess: 25, settleMs: 50_000, restMs: 60_000, gapMs: 4000, besideRelease: false }
@@ -12,10 +13,11 @@ const PLANE = { nodesInProcess: 25, classesAtOnce: 4, restMs: 20_000, splitMs: 6
 /** Half of the nodes must have room for all classes. They share one disk, so together they check it about as fast as one node would. */
 const DENSE = { demand: { cpu: 0.01 }, verifyBytesPerSecond: 384 << 10 }
 const SHORT_PLANE: PlaneSize = { ...PLANE, nodes: 10, classes: 3, restMs: 200, splitMs: 2000 }
+const STAND_INS = { restMs: 30_000, gapMs: 2000, changes: 12 }
 
 export const suite: Suite = {
   name: 'fleet',
-  purpose: 'What a whole node costs in fleets of 50 to 1,000: at rest, when another one joins, and when all restart at once.',
+  purpose: 'What a node costs among 50 to 150 whole nodes and up to 10,000 stand-ins: at rest, for each change, and when others fail.',
   tools: [],
   async cases(context) {
     if (!canGoOn(context, 'network namespaces', natLabObstacle())) return []
@@ -25,24 +27,22 @@ export const suite: Suite = {
         sizeCase('a fleet of 10', SHORT),
         planeCase('the control plane of 10', SHORT_PLANE),
         releaseCase('a release to 3', 3),
+        standInCase('50 stand-ins', { nodes: 50, restMs: 300, gapMs: 200, changes: 2 }),
       ]
-    // Twenty processes that take turns on two cores would spend their time on cold caches, and each would wait seconds for its turn.
-    const large = { ...USUAL, nodesInProcess: 125, gapMs: 12_000, restMs: context.durationMs ?? 600_000 }
     return [
       idleCase(60_000, true),
       releaseCase('a release to 100 classes', 100),
       releaseCase('a release to 1,000 classes', 1000),
       sizeCase('50 nodes', { ...USUAL, nodes: 50, besideRelease: true }),
       sizeCase('150 nodes', { ...USUAL, nodes: 150, restMs: context.durationMs ?? USUAL.restMs }),
-      sizeCase('250 nodes', { ...large, nodesInProcess: 65, nodes: 250 }),
-      sizeCase('400 nodes', { ...large, nodesInProcess: 100, nodes: 400 }),
-      sizeCase('500 nodes', { ...large, nodes: 500 }),
-      sizeCase('1,000 nodes', { ...large, nodes: 1000 }),
+      standInCase('1,000 stand-ins', { ...STAND_INS, nodes: 1000 }),
+      standInCase('10,000 stand-ins', { ...STAND_INS, nodes: 10_000 }),
+      // A leader that serves each learner itself cannot take 10,000, which would leave all else at that size unmeasured.
+      standInCase('10,000 stand-ins with 100 learners', { ...STAND_INS, nodes: 10_000, learners: 100 }),
       planeCase('the control plane with 30 classes', { ...PLANE, nodes: 50, classes: 30 }),
       planeCase('the control plane with 100 classes', { ...PLANE, nodes: 50, classes: 100 }),
       planeCase('500 classes on 30 nodes', { ...PLANE, nodes: 30, classes: 500, classesAtOnce: 500, dense: DENSE }),
       planeCase('1,000 classes on 30 nodes', { ...PLANE, nodes: 30, classes: 1000, classesAtOnce: 1000, dense: DENSE }),
-      planeCase('the control plane with 1,000 classes', { ...PLANE, nodes: 500, classes: 1000 }),
     ]
   },
 }

@@ -8,6 +8,7 @@ import type * as Security from '@dwcp/core/security'
 import { systemClock } from '@dwcp/interface'
 import { answerParent } from '../../harness/process.js'
 import { planeMethods } from './plane-methods.js'
+import { nodeMethods } from './stand-ins/node-methods.js'
 
 /** The identity of each node is in the folder `id-NAME` of `root`. */
 export interface NodesOrder {
@@ -22,7 +23,9 @@ const { openIdentity, openTrustStore }: typeof Security = await import(new URL('
 
 const nodes = new Map<string, Core.DwcpNode>()
 const controls = new Map<string, Plane.Control>()
-const falseDeaths = new Set<string>()
+const trustStores = new Map<string, Security.NodeTrust>()
+/** The nodes that were taken for dead, each with a node that did so. */
+const deaths = new Map<string, string>()
 const watching = new AbortController()
 setMaxListeners(0, watching.signal)
 
@@ -35,6 +38,7 @@ async function startOne(root: string, options: NodesOrder['nodes'][number]): Pro
   const node = await startNode({ dataDirectory: join(root, options.id), ...apart, ...security, ...options })
   if (plane) controls.set(node.id, plane.startControl(node))
   nodes.set(node.id, node)
+  trustStores.set(node.id, security.trust)
 }
 
 function nodeNamed(id: string): Core.DwcpNode {
@@ -47,13 +51,14 @@ function nodeNamed(id: string): Core.DwcpNode {
 async function watchDeaths(node: Core.DwcpNode): Promise<void> {
   for await (const change of node.fleet.changes({ signal: watching.signal }))
     if (change.kind === 'nodes' && node.fleet.nodes(change.node).some(({ id, state }) => id === change.node && state === 'gone'))
-      falseDeaths.add(`${node.id} took ${change.node} for dead`)
+      deaths.set(change.node, node.id)
 }
 
 const knows = (node: Core.DwcpNode, count: number): boolean => node.fleet.nodes().filter(({ state }) => state === 'alive').length === count
 
 answerParent({
   ...planeMethods(nodeNamed, controls),
+  ...nodeMethods({ controls, entryOf, nodeNamed, trustStores }),
   start: async ({ root, nodes: all }: NodesOrder) => void (await Promise.all(all.map((options) => startOne(root, options)))),
   call: ({ id, operation, args }: { id: string; operation: string; args?: Record<string, unknown> }) =>
     nodeNamed(id).operations.call(operation, args),
@@ -68,7 +73,7 @@ answerParent({
     nodes.forEach((node) => void watchDeaths(node).catch((error: unknown) => watching.signal.aborted || Promise.reject(error))),
   stopWatching() {
     watching.abort()
-    return [...falseDeaths]
+    return deaths
   },
   processorMs() {
     const { system, user } = process.cpuUsage()

@@ -48,8 +48,6 @@ const METRICS: readonly Metric[] = [
 const CALLER = 'caller'
 const SPEC = 'counter'
 const WORKER = { role: 'worker' }
-/** So many nodes join the group in one change. All nodes share the cores of one host. */
-const LEARNERS_AT_ONCE = 50
 /** Nearly each call wakes a class, of which every node hears. */
 const CALL_GAP_MS = 2000
 const SLEEP_AFTER_MS = 3000
@@ -119,7 +117,7 @@ class PlaneRun {
     }
     await fleet.untilNobody('whoDoubts', fleet.size, this.#size.patienceMs)
     const learners = [CALLER, ...workers]
-    while (learners.length > 0) await this.#addLearners(learners.splice(0, LEARNERS_AT_ONCE))
+    await this.#until('all are members', () => this.#askLeader('addLearners', (id) => ({ id, learners })))
     await this.#until('all members have caught up', async () => {
       const { newcomers } = await this.#askLeader<ReturnType<DwcpNode['group']['status']>>('groupStatus', (id) => id)
       return newcomers.length === 0 ? undefined : `${newcomers.length} have not, such as ${newcomers[0]}`
@@ -266,10 +264,6 @@ class PlaneRun {
       }
       await sleep(Math.max(LOOK_MS / 4, (LOOK_MS * this.#size.classes) / 200))
     }
-  }
-
-  #addLearners(learners: readonly string[]): Promise<void> {
-    return this.#until(`${learners[0]} is a member`, () => this.#askLeader('addLearners', (id) => ({ id, learners })))
   }
 
   #grants(): Promise<readonly Grant[]> {

@@ -97,7 +97,9 @@ async function measure(size: FleetSize, build: string, identities: string, note:
   await sleep(size.settleMs)
   await fleet.askAll('watchDeaths')
   const rest = await during(fleet, () => sleep(size.restMs))
-  const falseDeaths = (await fleet.askAll<string[]>('stopWatching')).flat()
+  const falseDeaths = (await fleet.askAll<Map<string, string>>('stopWatching')).flatMap((deaths) =>
+    [...deaths].map(([dead, witness]) => `${witness} took ${dead} for dead`),
+  )
   await keepEach('processor at rest', (host) => rest.growth(host, 'processorMs') / rest.seconds)
   await keepEach('traffic at rest', (host) => rest.growth(host, 'sentBytes') / rest.seconds)
   await keepEach('open files', (host) => rest.after.get(host)?.files ?? Number.NaN)

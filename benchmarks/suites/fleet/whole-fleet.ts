@@ -1,5 +1,4 @@
 import { readdir } from 'node:fs/promises'
-import { cpus } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type LabHost, type NatLab, openNatLab } from '@dwcp/sim/nat'
@@ -29,21 +28,10 @@ export const VOTERS: readonly string[] = ['v1', 'v2', 'v3', 'v4', 'v5']
 const FIRST_PORT = 7400
 const AT_ONCE = 4
 const REPORT_NODES = 25
-/** Above so many nodes, the next ones start only when the cores have been idle for this share of a look, or after so many looks. */
-const CALM = { fromNodes: 150, idleRatio: 0.15, looksMax: 40 }
 const LOOK_MS = 500
 
 /** The names of the nodes besides the seed and the voters. */
 export const memberNames = (count: number): readonly string[] => Array.from({ length: count }, (_, at) => `n${at}`)
-
-async function untilCalm(): Promise<void> {
-  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length
-  for (let look = 0; look < CALM.looksMax; look++) {
-    const beforeMs = idleMs()
-    await sleep(LOOK_MS)
-    if (idleMs() - beforeMs >= CALM.idleRatio * LOOK_MS) return
-  }
-}
 
 /** Whole nodes with TLS. The seed and each of the five voters have a process of their own, so that their costs can be told apart. */
 export class WholeFleet implements AsyncDisposable {
@@ -112,7 +100,6 @@ export class WholeFleet implements AsyncDisposable {
       const next = left.splice(0, AT_ONCE)
       await Promise.all(next.map(({ host, plan }) => this.start(host, [plan])))
       await Promise.all(next.map(hasJoined))
-      if (this.size > CALM.fromNodes) await untilCalm()
       if (this.size % REPORT_NODES < next.length) process.stderr.write(`  ${this.size} nodes run\n`)
     }
   }

@@ -143,8 +143,10 @@ export class ObservedFleet implements Disposable {
 }
 
 /** Reads how many IP bytes were sent in the network namespace of a process. */
-export async function sentBytes({ pid }: Pick<ChildProcess, 'pid'>): Promise<number> {
+export const sentBytes = (process: Pick<ChildProcess, 'pid'>): Promise<number> => ipBytes(process, 'OutOctets')
+
+export async function ipBytes({ pid }: Pick<ChildProcess, 'pid'>, counter: 'InOctets' | 'OutOctets'): Promise<number> {
   const lines = (await readFile(`/proc/${pid}/net/netstat`, 'utf8')).split('\n')
   const [names = [], values = []] = lines.filter((line) => line.startsWith('IpExt:')).map((line) => line.split(' '))
-  return Number(values[names.indexOf('OutOctets')])
+  return Number(values[names.indexOf(counter)])
 }

@@ -1,0 +1,333 @@
+import type { SpecList } from '@dwcp/control'
+import type { FleetMember } from '@dwcp/core'
+import { quantileOf } from '../../../harness/statistics.js'
+import type { Measurement } from '../../../harness/suite.js'
+import type { Admitted, Authority } from './population.js'
+import { type StandIn, WORKLOADS_EACH } from './stand-in.js'
+import { EARLY, type GroupStatus, RECENT, STAND_IN, type StandInFleet, type Usage, VOTERS, WORKER } from './stand-in-fleet.js'
+import type { Step } from './step.js'
+
+export interface RunPlan {
+  readonly authority: Authority
+  readonly standIns: readonly Admitted[]
+  /** The stand-ins that are in the group. */
+  readonly learners: readonly string[]
+  /** The nodes that are admitted during the run. Each other kind of change happens as often. */
+  readonly newcomers: readonly Admitted[]
+  readonly programs: { readonly first: Uint8Array; readonly next: Uint8Array }
+  /** How long the fleet is left alone before it is measured at rest, and how long it is measured. */
+  readonly restMs: number
+  /** The time between two changes. */
+  readonly gapMs: number
+}
+
+/** What each real node has used in some time, and which of them has led. */
+interface Period {
+  readonly leader: string
+  readonly seconds: number
+  used(id: string, cost: keyof Usage): number
+}
+
+export const ROLES = ['member', 'voter', 'leader'] as const
+/** A node drops the rumours of a peer that has used up its budget, which has room again by then. */
+const TELL_AGAIN_MS = 10_000
+/** The neighbours of the dead find them within so many seconds, and not all at once. */
+const ACCUSING_SECONDS = 5
+const WRITE_RETRY_MS = 50
+
+/** The steps of one run. Each returns its figures, once it has seen its result on the real nodes. */
+export class StandInRun {
+  readonly #fleet: StandInFleet
+  readonly #plan: RunPlan
+  #rest: Period | undefined
+
+  constructor(fleet: StandInFleet, plan: RunPlan) {
+    this.#fleet = fleet
+    this.#plan = plan
+  }
+
+  /** Stand-ins report no versions of commands, so the group must have raised its own before they come. The first class does that. */
+  async found(step: Step): Promise<Measurement> {
+    for (const id of [...VOTERS, EARLY]) await this.#fleet.start(id)
+    await this.#addLearners(step, [EARLY])
+    await this.#declare(step, 'first', this.#plan.programs.first)
+    return {}
+  }
+
+  async populate(step: Step): Promise<Measurement> {
+    const fleet = this.#fleet
+    const { authority, learners, standIns } = this.#plan
+    await fleet.startRacks(authority, standIns, new Set(learners))
+    await this.#untilAlive(step, fleet.running)
+    await this.#untilListed(step, fleet.running)
+    return {}
+  }
+
+  async addLearners(step: Step): Promise<Measurement> {
+    const beganMs = performance.now()
+    await this.#addLearners(step, this.#plan.learners)
+    await this.#untilFollowed(step)
+    return { 'all learners follow': secondsSince(beganMs) }
+  }
+
+  /** Starts the second real learner. It has joined when it lists all nodes and workloads, and a write of it has been committed. */
+  async join(step: Step, what: 'a join' | 'a restart'): Promise<Measurement> {
+    const fleet = this.#fleet
+    if (what === 'a restart') await fleet.kill(RECENT)
+    const beganMs = performance.now()
+    await fleet.start(RECENT)
+    await this.#untilAlive(step, [RECENT])
+    if (what === 'a join') await this.#addLearners(step, [RECENT])
+    await this.#untilListed(step, [RECENT])
+    await step.until(() => fleet.ask(RECENT, 'put', { id: RECENT, name: what }))
+    return { [what]: secondsSince(beganMs), [`processor for ${what}`]: (await fleet.ask<number>(RECENT, 'processorMs')) / 1000 }
+  }
+
+  async rest(step: Step): Promise<Measurement> {
+    const fleet = this.#fleet
+    await step.sleep(this.#plan.restMs)
+    const rest = await this.#during(step, () => step.sleep(this.#plan.restMs))
+    const bytes = new Map<string, number>()
+    for (const id of fleet.running) bytes.set(id, await fleet.ask<number>(id, 'residentBytes'))
+    this.#rest = rest
+    return {
+      ...byRole('processor at rest', rest, (id) => rest.used(id, 'processorMs') / rest.seconds),
+      ...byRole('traffic at rest', rest, (id) => rest.used(id, 'sentBytes') / rest.seconds),
+      ...byRole('memory', rest, (id) => (bytes.get(id) ?? Number.NaN) / 2 ** 20),
+    }
+  }
+
+  changeRecords(step: Step): Promise<Measurement> {
+    const wake = (at: number): Promise<void> => this.#fleet.askRack('wakeWorkload', this.#plan.standIns[at]?.id)
+    const running = { prefix: STAND_IN, status: 'running' }
+    return this.#repeat(step, 'a changed record', wake, () => this.#whoLacks('countWorkloads', running, this.#plan.newcomers.length))
+  }
+
+  changeClaims(step: Step): Promise<Measurement> {
+    const fleet = this.#fleet
+    const told = new Map<string | undefined, number>()
+    const change = async (at: number): Promise<void> => {
+      const id = this.#plan.standIns[at]?.id
+      told.set(id, await fleet.askRack<number>('changeClaim', id))
+    }
+    return this.#repeat(step, 'a changed claim', change, async () => {
+      for (const id of fleet.running)
+        for (const [name, cpuMilli] of told)
+          if ((await fleet.ask<FleetMember>(id, 'member', { id, name })).free?.cpuMilli !== cpuMilli)
+            return `${id} lacked the claim of ${name}`
+      return undefined
+    })
+  }
+
+  /** Only one voter is told, so that the others hear of it in the way of their own build. */
+  admit(step: Step): Promise<Measurement> {
+    const { newcomers, standIns } = this.#plan
+    const tell = (at: number): Promise<void> => this.#fleet.askRack('admit', { statement: newcomers[at]?.statement, to: VOTERS[0] })
+    const count = standIns.length + newcomers.length + this.#fleet.running.length
+    return this.#repeat(step, 'an admission', tell, () => this.#whoLacks('countAdmitted', {}, count))
+  }
+
+  /** A record changes before each scrape, so that no answer is left from the one before. */
+  async scrape(step: Step): Promise<Measurement> {
+    const fleet = this.#fleet
+    const { gapMs, newcomers, standIns } = this.#plan
+    const { leader } = await this.#leader(step)
+    const scrapesMs: number[] = []
+    await fleet.ask(leader, 'watchTurns')
+    for (const { id } of standIns.slice(newcomers.length, 2 * newcomers.length)) {
+      await fleet.askRack('wakeWorkload', id)
+      scrapesMs.push(await fleet.ask<number>(leader, 'scrape'))
+      await step.sleep(gapMs / 2)
+    }
+    return {
+      "the leader's longest turn, with scrapes": await fleet.ask<number>(leader, 'longestTurnMs'),
+      'processor for /metrics': quantileOf(scrapesMs, 0.5),
+      'the answer of dwcp fleet': (await fleet.ask<number>(leader, 'fleetBytes')) / 2 ** 20,
+    }
+  }
+
+  /** A copy is what the learner receives that does not run the class. */
+  async addClass(step: Step): Promise<Measurement> {
+    const busy = await this.#during(step, async () => {
+      await this.#declare(step, 'next', this.#plan.programs.next)
+      await this.#untilFollowed(step)
+      await step.until(() => this.#fleet.ask(RECENT, 'put', { id: RECENT, name: 'a new class' }))
+    })
+    return {
+      ...this.#costs('a new class', busy, 1),
+      'copies of a new class that the leader sends':
+        this.#aboveRest(busy, busy.leader, 'sentBytes') / this.#aboveRest(busy, RECENT, 'receivedBytes'),
+    }
+  }
+
+  async killTenth(step: Step): Promise<Measurement> {
+    const fleet = this.#fleet
+    const [rack] = fleet.racks.slice(-1)
+    const dead = (await rack?.ask<Pick<StandIn, 'id' | 'incarnation'>[]>({ method: 'versions' })) ?? []
+    for (const id of fleet.running) await fleet.ask(id, 'watchDeaths')
+    const { term } = await this.#leader(step)
+    const beganMs = performance.now()
+    await fleet.racks.pop()?.[Symbol.asyncDispose]()
+    const count = Math.ceil(dead.length / ACCUSING_SECONDS)
+    for (let from = 0; from < dead.length; from += count) {
+      await step.sleep(1000)
+      await fleet.askRack('accuse', { dead: dead.slice(from, from + count), from })
+    }
+    const ids = dead.map(({ id }) => id)
+    await step.until(() => this.#whoLacks('countGone', { ids }, ids.length))
+    const seconds = secondsSince(beganMs)
+    const deaths = await Promise.all(fleet.running.map((id) => fleet.ask<Map<string, string>>(id, 'stopWatching')))
+    return {
+      'a tenth dies: all are noticed': seconds,
+      'a tenth dies: elections': (await this.#leader(step)).term - term,
+      'a tenth dies: false deaths': new Set(deaths.flatMap((each) => [...each.keys()])).difference(new Set(ids)).size,
+    }
+  }
+
+  /** Both learners write, and the slower one counts. */
+  async killLeader(step: Step): Promise<Measurement> {
+    const fleet = this.#fleet
+    const { leader } = await this.#leader(step)
+    const beganMs = performance.now()
+    await fleet.kill(leader)
+    await Promise.all([EARLY, RECENT].map((id) => step.until(() => fleet.ask(id, 'put', { id, name: id }), WRITE_RETRY_MS)))
+    const seconds = secondsSince(beganMs)
+    const { leader: id } = await this.#leader(step)
+    for (const name of [EARLY, RECENT]) if (!(await fleet.ask(id, 'has', { id, name }))) throw new Error(`the write of ${name} is lost`)
+    return { "the leader dies: a learner's write commits": seconds }
+  }
+
+  async #leader(step: Step): Promise<GroupStatus & { readonly leader: string }> {
+    const fleet = this.#fleet
+    const found = Promise.withResolvers<GroupStatus & { readonly leader: string }>()
+    await step.until(async () => {
+      for (const id of fleet.running.filter((one) => VOTERS.includes(one))) {
+        const status = await fleet.ask<GroupStatus>(id, 'groupStatus')
+        if (status.role === 'leader') return found.resolve({ ...status, leader: id })
+      }
+      return 'the group had no leader'
+    })
+    return found.promise
+  }
+
+  #addLearners(step: Step, learners: readonly string[]): Promise<void> {
+    return step.until(async () => {
+      const { leader: id } = await this.#leader(step)
+      await this.#fleet.ask(id, 'addLearners', { id, learners })
+    })
+  }
+
+  /** Waits until the stand-ins that are learners have all that is committed now. */
+  async #untilFollowed(step: Step): Promise<void> {
+    const { commitIndex } = await this.#leader(step)
+    const { length } = this.#plan.learners
+    await step.until(async () => {
+      const count = (await this.#fleet.askRacks<number>('following', commitIndex)).reduce((sum, one) => sum + one)
+      return count === length ? undefined : `${count} of ${length} stand-ins had the log`
+    })
+  }
+
+  async #declare(step: Step, name: string, program: Uint8Array): Promise<void> {
+    const fleet = this.#fleet
+    const specs = [{ kind: 'workload', name, program, replicas: 0, nodeLabels: WORKER, demand: { cpu: 0.001, memory: '16MiB' } }]
+    await step.until(async () => {
+      const { leader: id } = await this.#leader(step)
+      await fleet.ask(id, 'apply', { id, specs })
+    })
+    await step.until(async () => {
+      const spec = (await fleet.ask<SpecList>((await this.#leader(step)).leader, 'specs')).specs.find((one) => one.name === name)
+      return spec?.state === 'running' ? undefined : `the class was ${spec?.state}: ${spec?.why}`
+    })
+    const count = await fleet.ask(EARLY, 'raise', { id: EARLY, name })
+    if (count !== 1) throw new Error(`the new class has answered ${String(count)} to its first call`)
+  }
+
+  #untilAlive(step: Step, ids: readonly string[]): Promise<void> {
+    const count = this.#plan.standIns.length + this.#fleet.running.length
+    return this.#tellUntil(step, { method: 'announce', ids }, () => this.#whoLacks('countAlive', {}, count, ids))
+  }
+
+  #untilListed(step: Step, ids: readonly string[]): Promise<void> {
+    const count = WORKLOADS_EACH * this.#plan.standIns.length
+    return this.#tellUntil(step, { method: 'publish', ids }, () => this.#whoLacks('countWorkloads', { prefix: STAND_IN }, count, ids))
+  }
+
+  /** The stand-ins tell these nodes what they lack, as their neighbours would. */
+  #tellUntil(
+    step: Step,
+    { ids, method }: { ids: readonly string[]; method: string },
+    whyNot: () => Promise<string | undefined>,
+  ): Promise<void> {
+    let toldMs = Number.NEGATIVE_INFINITY
+    return step.until(async () => {
+      const why = await whyNot()
+      if (why === undefined || performance.now() < toldMs + TELL_AGAIN_MS) return why
+      await this.#fleet.askRacks(method, ids)
+      toldMs = performance.now()
+      return why
+    })
+  }
+
+  /** Names the first node that does not count as many as it should. */
+  async #whoLacks(method: string, argument: object, wanted: number, ids = this.#fleet.running): Promise<string | undefined> {
+    for (const id of ids) {
+      const count = await this.#fleet.ask<number>(id, method, { id, ...argument })
+      if (count !== wanted) return `${method} on ${id} gave ${count}, and not ${wanted}`
+    }
+    return undefined
+  }
+
+  /** Makes a change several times, and gives the cost of one. */
+  async #repeat(
+    step: Step,
+    what: string,
+    change: (at: number) => Promise<void>,
+    whyNot: () => Promise<string | undefined>,
+  ): Promise<Measurement> {
+    const { gapMs, newcomers } = this.#plan
+    const changeAll = async (): Promise<void> => {
+      for (const at of newcomers.keys()) await Promise.all([change(at), step.sleep(gapMs)])
+    }
+    return this.#costs(what, await this.#during(step, changeAll, whyNot), newcomers.length)
+  }
+
+  /** The period lasts until `whyNot` gives no reason. The last look of that, which may list the whole fleet, is not part of it. */
+  async #during(step: Step, work: () => Promise<void>, whyNot?: () => Promise<string | undefined>): Promise<Period> {
+    const { leader, term } = await this.#leader(step)
+    const before = await this.#fleet.usage()
+    const beganMs = performance.now()
+    await work()
+    let after = before
+    let seconds = 0
+    await step.until(async () => {
+      after = await this.#fleet.usage()
+      seconds = secondsSince(beganMs)
+      return whyNot?.()
+    })
+    if ((await this.#leader(step)).term !== term) step.giveUp('the group has had an election, so no node was its leader throughout')
+    return { leader, seconds, used: (id, cost) => (after.get(id)?.[cost] ?? Number.NaN) - (before.get(id)?.[cost] ?? Number.NaN) }
+  }
+
+  #costs(what: string, busy: Period, times: number): Measurement {
+    return {
+      ...byRole(`processor for ${what}`, busy, (id) => this.#aboveRest(busy, id, 'processorMs') / times),
+      ...byRole(`traffic for ${what}`, busy, (id) => this.#aboveRest(busy, id, 'sentBytes') / times / 1024),
+    }
+  }
+
+  /** If the voters have changed their roles since the rest, each is compared with the one that had its role then. */
+  #aboveRest(busy: Period, id: string, cost: keyof Usage): number {
+    const rest = this.#rest
+    if (rest === undefined) throw new Error('the cost at rest must be measured first')
+    const alike = id === busy.leader ? rest.leader : id === rest.leader ? busy.leader : id
+    return busy.used(id, cost) - (busy.seconds / rest.seconds) * rest.used(alike, cost)
+  }
+}
+
+const secondsSince = (beganMs: number): number => (performance.now() - beganMs) / 1000
+
+/** A member is the mean of the two learners, and a voter that of the two who do not lead. */
+function byRole(figure: string, { leader }: Period, ofNode: (id: string) => number): Measurement {
+  const nodes = { member: [EARLY, RECENT], voter: VOTERS.filter((id) => id !== leader), leader: [leader] }
+  return Object.fromEntries(ROLES.map((role) => [`${figure}: ${role}`, quantileOf(nodes[role].map(ofNode), 0.5)]))
+}

@@ -1,8 +1,11 @@
 import { randomInt } from 'node:crypto'
+import { sleep } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { votersOnly } from '../../pbft/data/configuration.js'
 import type { ConfigurationChange } from '../../raft/changes.js'
 import { isJoint, membersOf } from '../../raft/configuration.js'
+import { isLarge } from '../../raft/pace.js'
+import { isVoter } from '../../raft/quorum.js'
 import type { Proposed, Raft, Refusal } from '../../raft/raft.js'
 import { FIRST_TERM_RANGE } from '../../raft/voting-status.js'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
@@ -13,10 +16,23 @@ import { encodeTakeOver, withTimestamp } from '../state/proposal.js'
 type InLog = Exclude<Proposed, { readonly refused: Refusal }>
 type Signal = AbortSignal | undefined
 
+/** One caller's changes of learners, and the entry that has them once there is one. */
+interface LearnerChanges {
+  readonly changes: readonly ConfigurationChange[]
+  proposed?: InLog
+}
+
+/** Each change of members lists them all in the log. A large group makes at most one for its learners in this time for each member. */
+const COLLECT_MS_PER_MEMBER = 1
+/** What a message needs besides the names of the members. */
+const ENVELOPE_BYTES = 4096
+
 /** An operator's changes to a group: other members, another leader, the next epoch. Only the leader can make them. */
 export class AdminOperations implements Administration {
   readonly #raft: Raft
   readonly #host: ProtocolHost
+  readonly #collected = new Set<LearnerChanges>()
+  #collectsUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(raft: Raft, host: ProtocolHost) {
     this.#raft = raft
@@ -27,14 +43,16 @@ export class AdminOperations implements Administration {
     const of = (kind: ConfigurationChange['kind'], members: readonly NodeId[]): readonly ConfigurationChange[] =>
       members.map((member) => ({ kind, member }))
     await this.#catchUp(add, signal)
-    await this.#change([...of('add', add), ...of('add-learner', addLearners), ...of('remove', remove)], signal)
+    const changes = [...of('add', add), ...of('add-learner', addLearners), ...of('remove', remove)]
+    const changesVoters = changes.some(({ kind, member }) => kind === 'add' || isVoter(this.#raft.configuration.voters, member))
+    await (changesVoters ? this.#change(changes, signal) : this.#changeLearners(changes, signal))
     const { learners, voters } = this.#raft.configuration
     const isMade =
       add.every((member) => voters.incoming.has(member)) &&
       addLearners.every((member) => learners.has(member)) &&
       remove.every((member) => !voters.incoming.has(member) && !learners.has(member))
-    // A new leader without this entry may have removed it from the log here, too.
-    if (!isMade) throw this.#refusal('not-leader')
+    // Another caller may have asked for the opposite. Or a new leader without this entry has removed it from the log here, too.
+    if (!isMade) throw this.#refusal(this.#raft.role === 'leader' ? 'change-under-way' : 'not-leader')
     return false
   }
 
@@ -87,11 +105,59 @@ export class AdminOperations implements Administration {
   }
 
   async #change(changes: readonly ConfigurationChange[], signal: Signal): Promise<void> {
-    const proposed = await this.#propose(() => this.#raft.reconfigure(changes), signal)
-    // A joint configuration is followed by the final one. The change is over when both are committed.
-    const isOver = (): boolean => this.#raft.commitIndex >= this.#raft.configurationIndex && !isJoint(this.#raft.configuration)
-    await this.#host.waitUntil(() => isOver() || this.#isLost(proposed), signal)
+    await this.#untilMade(await this.#propose(() => this.#append(changes), signal), signal)
+  }
+
+  /** Waits for its turn. The first caller whose turn has come proposes the changes of all who wait. */
+  async #changeLearners(changes: readonly ConfigurationChange[], signal: Signal): Promise<void> {
+    const raft = this.#raft
+    const { clock, retryMs } = this.#host
+    const own: LearnerChanges = { changes }
+    this.#collected.add(own)
+    try {
+      while (own.proposed === undefined) {
+        await this.#host.waitUntil(() => raft.role !== 'leader' || (raft.hasCommittedThisTerm && this.#isSettled), signal)
+        if (own.proposed !== undefined) break
+        const leftMs = raft.role === 'leader' ? this.#collectsUntilMs - clock.monotonicMs() : 0
+        // A caller soon hears it if this member stops, or no longer leads.
+        if (leftMs > 0) await sleep(clock, Math.min(leftMs, retryMs), signal)
+        else this.#proposeCollected()
+      }
+    } finally {
+      this.#collected.delete(own)
+    }
+    await this.#untilMade(own.proposed, signal)
+  }
+
+  #proposeCollected(): void {
+    const proposed = this.#append([...this.#collected].flatMap(({ changes }) => changes))
+    if ('refused' in proposed) throw this.#refusal(proposed.refused)
+    for (const one of this.#collected) one.proposed = proposed
+    this.#collected.clear()
+    const { configuration } = this.#raft
+    const collectMs = isLarge(configuration) ? COLLECT_MS_PER_MEMBER * membersOf(configuration).length : 0
+    this.#collectsUntilMs = this.#host.clock.monotonicMs() + collectMs
+  }
+
+  /** @throws `ERR_ACP_PROTOCOL` for an entry that fits into no message. It could never be committed, and nor could any behind it. */
+  #append(changes: readonly ConfigurationChange[]): Proposed {
+    const members = new Set(membersOf(this.#raft.configuration))
+    for (const { kind, member } of changes) members[kind === 'remove' ? 'delete' : 'add'](member)
+    const namesBytes = [...members].reduce((sum, member) => sum + 2 + Buffer.byteLength(member), 0)
+    const limitBytes = this.#host.transport.maxMessageBytes - ENVELOPE_BYTES
+    if (namesBytes <= limitBytes) return this.#raft.reconfigure(changes)
+    const text = `the names of ${members.size} members take ${namesBytes} bytes, and a group has room for ${limitBytes}: remove some first`
+    throw groupError('ERR_ACP_PROTOCOL', text)
+  }
+
+  async #untilMade(proposed: InLog, signal: Signal): Promise<void> {
+    await this.#host.waitUntil(() => this.#isSettled || this.#isLost(proposed), signal)
     if (this.#isLost(proposed)) throw this.#refusal('not-leader')
+  }
+
+  /** A joint configuration is followed by the final one. A change is over when both are committed. */
+  get #isSettled(): boolean {
+    return this.#raft.commitIndex >= this.#raft.configurationIndex && !isJoint(this.#raft.configuration)
   }
 
   /** Whether a new leader has removed the entry from the log. An entry that a snapshot replaced was committed. */

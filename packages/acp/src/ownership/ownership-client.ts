@@ -105,7 +105,7 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
 const notUpgraded = (): DwcpError =>
   new DwcpError(
     'ERR_OWNERSHIP_REFUSED',
-    'the first durable workload of a group needs all members up, with software that knows durable workloads: start, upgrade or remove the others',
+    'the first durable workload of a group needs all voters up, and must know that each member can run durable workloads: start, upgrade or remove the others',
   )
 
 export const refused = (cause: unknown): DwcpError =>

@@ -54,3 +54,19 @@ test('a member that comes back with older software than the group has agreed on 
   const again = group.mount('newer', new NewerJournal(2))
   expect(read((await again.read(text(''))).result).split(' ')).toHaveLength(81)
 })
+
+test('the group agrees without an absent learner, which is told so if it comes back with less than was promised', async () => {
+  const testGroup = new TestGroup(['a'], { learnerVersions: new Map([['newer', [1, 2]]]) })
+  await testGroup.join('a')
+  const { group } = await testGroup.leader()
+  await group.reconfigure({ addLearners: ['away'] })
+  const log = group.mount('newer', new NewerJournal(3))
+  await eventually(() => expect(log.version).toBe(2))
+  await log.propose(text('new'), { id: 'new', version: 2 })
+
+  const comeBack = async (max: number) =>
+    (await testGroup.join('away', undefined, { members: [] })).group.mount('newer', new NewerJournal(max)).read(text(''))
+  await expect(comeBack(1)).rejects.toMatchObject({ code: 'ERR_ACP_VERSION', message: expect.stringContaining('install') })
+  await testGroup.leave('away')
+  expect(read((await comeBack(2)).result)).toBe('new')
+})

@@ -2,6 +2,16 @@
 export const OLDEST_LEVEL = 49
 
 /**
+ * The command versions that the state machines of 3.4.0 apply, and so those of every peer. An absent learner may come back with any
+ * version since, so a later command version still waits for its report, until {@link OLDEST_LEVEL} is raised.
+ */
+export const OLDEST_COMMAND_VERSIONS: ReadonlyMap<string, readonly [min: number, max: number]> = new Map([
+  ['kv', [1, 2]],
+  ['ownership', [1, 2]],
+  ['state', [2, 3]],
+])
+
+/**
  * What came after 3.4.0. Each feature raises the level that a node announces by one, because its membership record has no room for names.
  * So a new feature is appended, and one is removed only by raising {@link OLDEST_LEVEL}.
  */

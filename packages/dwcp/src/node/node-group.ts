@@ -16,6 +16,7 @@ import {
 import { knowsOfBeginning, knowsOfGrowth, noteBeginning, noteGrowth } from '../certificates/group-growth.js'
 import { membersOf } from '../certificates/group-members.js'
 import { clusterOf } from '../durable/stored-cluster.js'
+import { OLDEST_COMMAND_VERSIONS } from '../fleet/features.js'
 import { RETRY_MS } from '../limits.js'
 import { endLostWorkloads } from '../workloads/group-recovery.js'
 
@@ -23,7 +24,7 @@ import { endLostWorkloads } from '../workloads/group-recovery.js'
  * The group that a node is a member of. `members` are the first voters, which are the same for each of them; a node that the others add
  * later has none. They are names of nodes, and `peers` says where these listen.
  */
-export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'clock' | 'logger'> {
+export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'learnerVersions' | 'clock' | 'logger'> {
   /**
    * The public keys or certificates, in PEM, whose signed commands a PBFT group follows. Only those count that all members name.
    * @defaultValue the authorities of `tls`; none without TLS
@@ -98,6 +99,7 @@ export async function openNodeGroup(
       hasGrown: waitsForOthers,
       ...(options.members.length === 0 ? waiting : options),
       operators: options.operators ?? authoritiesOf(tls),
+      learnerVersions: OLDEST_COMMAND_VERSIONS,
       checkOf(member) {
         const limits = limitsOf(member)
         return limits && ((proposal) => whyBeyondLimits(member, limits, proposal))

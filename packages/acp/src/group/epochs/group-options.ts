@@ -33,6 +33,11 @@ export interface GroupOptions extends Partial<RaftOptions> {
   readonly commandsPerSignature?: number
   /** Under PBFT, this member does not vote for a command that fails the check of its author. @defaultValue none is checked */
   readonly checkOf?: CheckOf
+  /**
+   * The command versions that every learner is known to apply, by the names of their state machines. The group agrees on these without
+   * waiting for silent learners. One that cannot apply them stops with `ERR_ACP_VERSION`. @defaultValue each learner has to report its own
+   */
+  readonly learnerVersions?: ReadonlyMap<string, readonly [min: number, max: number]>
   readonly transport: MessageTransport
   /** The write-ahead log, shared by all groups of this process. `'memory'` loses the group when a majority stops at once. */
   readonly storage: Wal | 'memory'
@@ -109,6 +114,7 @@ export function checkGroupOptions(options: GroupOptions): void {
   checkObject('transport', options.transport, 'send', 'receive', 'peers')
   if (storage !== 'memory') checkObject('storage', storage, 'log', 'logs')
   if (options.checkOf !== undefined) checkFunction('checkOf', options.checkOf)
+  if (options.learnerVersions !== undefined) checkObject('learnerVersions', options.learnerVersions, 'get')
   if (clock !== undefined) checkObject('clock', clock, 'monotonicMs', 'after')
   if (logger !== undefined) checkObject('logger', logger, 'warn')
   checkNumber('commandsPerSignature', commandsPerSignature, { min: 1, max: Infinity })

@@ -130,6 +130,7 @@ export class EpochOpener {
     const environment = { ...this.#environment(number, wal), storedSnapshot, ignoredMembers: isOther ? members : undefined }
     const own = {
       records: log,
+      learnerVersions: settings.learnerVersions,
       electionTimeoutMs: settings.electionTimeoutMs ?? RAFT_DEFAULTS.electionTimeoutMs,
       storedMarks: await openMarks(this.#storage, cluster, name, number),
       envelope: { cluster: clusterBytes, epoch: number },

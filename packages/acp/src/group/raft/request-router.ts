@@ -2,11 +2,11 @@ import type { NodeId, Principal } from '@dwcp/interface'
 import { isPaced } from '../../raft/pace.js'
 import type { Raft } from '../../raft/raft.js'
 import type { Read } from '../../raft/ready-builder.js'
-import type { ProtocolHost } from '../protocol.js'
 import { encodeAgreement, partitionOf, withTimestamp } from '../state/proposal.js'
 import { VersionTracker } from '../state/version-tracker.js'
 import { decodeForwardedRequest } from './forwarded-request.js'
 import type { LogClock } from './log-clock.js'
+import type { RaftHost } from './raft-host.js'
 import type { RaftMessenger } from './raft-messenger.js'
 
 /** A member's version report expires after this many missed reports. */
@@ -15,7 +15,7 @@ const MISSED_REPORTS_MAX = 3
 /** Sends this member's commands and reads to the leader, and handles those of other members while this member leads. */
 export class RequestRouter {
   readonly #raft: Raft
-  readonly #host: ProtocolHost
+  readonly #host: RaftHost
   readonly #clock: LogClock
   readonly #messenger: RaftMessenger
   readonly #versionTracker: VersionTracker
@@ -25,12 +25,12 @@ export class RequestRouter {
   #lastLeader: NodeId | undefined
   #retryMs = 0
 
-  constructor(raft: Raft, host: ProtocolHost, time: LogClock, messenger: RaftMessenger) {
+  constructor(raft: Raft, host: RaftHost, time: LogClock, messenger: RaftMessenger) {
     this.#raft = raft
     this.#host = host
     this.#clock = time
     this.#messenger = messenger
-    this.#versionTracker = new VersionTracker(MISSED_REPORTS_MAX * host.retryMs)
+    this.#versionTracker = new VersionTracker(MISSED_REPORTS_MAX * host.retryMs, host.learnerVersions)
   }
 
   /** Handles a request or an answer of another member. @throws `ERR_ACP_MALFORMED` */

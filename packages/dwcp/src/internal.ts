@@ -2,6 +2,7 @@
 
 export { createPrecopyPolicy } from '@dwcp/migration/internal/host'
 export { moduleTraits, planMigrations } from '@dwcp/wasm/internal/host'
+export { TOKEN_VOTERS_MAX } from './certificates/group-members.js'
 export type { CopiesReport, CopyStatus } from './durable/copy-types.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'

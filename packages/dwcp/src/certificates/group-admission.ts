@@ -3,7 +3,7 @@
 
 import type { Group } from '@dwcp/acp'
 import { type Enroll, type EnrollmentOptions, requestEnrollment } from '@dwcp/amst/sessions'
-import { LinkedAbort, messageOf, sleepUntilAborted } from '@dwcp/base'
+import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type Identity, isDwcpError, type Logger, type NodeId } from '@dwcp/interface'
 import { endGroupInvitation, invitedToGroup, type Member, openTrustStore, verifyInviter } from '@dwcp/security'
 import * as v from 'valibot'
@@ -28,8 +28,10 @@ interface AdmissionParts {
   readonly cluster: string
   /** Whether a node is alive, and was started for a group. Any other would never catch up. */
   readonly isReady: (peer: NodeId) => boolean
+  /** With so many voters, further members are learners. */
+  readonly votersMax: number
   /** Does what `dwcp cluster add` does. */
-  readonly addVoter: (peer: NodeId, signal: AbortSignal) => Promise<unknown>
+  readonly reconfigure: (changes: Partial<Record<'add' | 'learn', readonly NodeId[]>>, signal: AbortSignal) => Promise<unknown>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -74,28 +76,33 @@ export async function askForGroup(
 
 /** Adds each invited node to the group as soon as it runs, also after a restart of this node. */
 export async function admitToGroup(parts: AdmissionParts): Promise<GroupAdmission> {
-  const { addVoter, clock, cluster, directory, group, isReady, logger, self } = parts
+  const { clock, cluster, directory, group, isReady, logger, reconfigure, self, votersMax } = parts
   const trust = await openTrustStore(directory, { clock })
   const closing = new AbortController()
   const { signal } = closing
   /** The last failure that was logged for each node, so that a repeated one is logged once. */
   const failures = new Map<NodeId, string>()
-  const invited = (): readonly Member[] =>
-    invitedToGroup(directory, clock.nowMs()).flatMap((key) => trust.list().members.filter(({ keyId }) => keyId === key))
+  /** Hundreds that poll for the directory's lock at once would time out. */
+  const endings = new SerialQueue()
+  const invited = (): readonly Member[] => {
+    const keys = invitedToGroup(directory, clock.nowMs())
+    const members = new Map(keys.length === 0 ? [] : trust.list().members.map((member) => [member.keyId, member]))
+    return keys.flatMap((key) => members.get(key) ?? [])
+  }
   const whyNot = (): string | undefined => {
     if (group === undefined) return `${self} is in no group`
     return group.status().protocol === 'pbft' ? 'under PBFT an operator must sign for a new member: use "dwcp cluster add"' : undefined
   }
-  const add = async ({ keyId, nodeId }: Member, to: Group): Promise<void> => {
-    const { incoming, outgoing } = to.status().members
-    if (!incoming.includes(nodeId) || outgoing.length > 0) {
+  const add = async ({ keyId, nodeId }: Member, to: Group, isVoter: boolean): Promise<void> => {
+    const { incoming, learners, outgoing } = to.status().members
+    if (isVoter ? !incoming.includes(nodeId) || outgoing.length > 0 : !learners.includes(nodeId)) {
       if (!isReady(nodeId)) return
       const late = (): Error => new DwcpError('ERR_CORE_UNREACHABLE', `${nodeId} has not caught up with the group yet`)
       using limit = new LinkedAbort(signal).abortAfter(clock, ATTEMPT_MS, late)
-      await addVoter(nodeId, limit.signal)
-      logger.info({ peer: nodeId }, `${nodeId} was added to the group, as its token said`)
+      await reconfigure(isVoter ? { add: [nodeId] } : { learn: [nodeId] }, limit.signal)
+      logger.info({ peer: nodeId }, `${nodeId} was added to the group${isVoter ? '' : ' without a vote'}, as its token said`)
     }
-    await endGroupInvitation(directory, keyId, clock.nowMs())
+    await endings.run(() => endGroupInvitation(directory, keyId, clock.nowMs()))
     failures.delete(nodeId)
   }
   const report = (peer: NodeId, error: unknown): void => {
@@ -106,7 +113,17 @@ export async function admitToGroup(parts: AdmissionParts): Promise<GroupAdmissio
   /** @returns whether anybody was invited. */
   const addAll = async (to: Group): Promise<boolean> => {
     const members = invited()
-    for (const member of members) if (whyNot() === undefined) await add(member, to).catch((error: unknown) => report(member.nodeId, error))
+    const learning: Promise<void>[] = []
+    for (const member of members) {
+      if (whyNot() !== undefined) break
+      const { incoming } = to.status().members
+      const isVoter = incoming.length < votersMax || incoming.includes(member.nodeId)
+      const adding = add(member, to, isVoter).catch((error: unknown) => report(member.nodeId, error))
+      // Voters come one by one. The leader makes one change of all learners that wait.
+      if (isVoter) await adding
+      else learning.push(adding)
+    }
+    await Promise.all(learning)
     return members.length > 0
   }
   let pause: LinkedAbort | undefined

@@ -3,6 +3,8 @@ import { unlessAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 
 const SMALL_GROUP_LEARNERS_MAX = 16
+/** A token adds a learner to a group with so many voters. Five tolerate two failures, and each further one slows every write. */
+export const TOKEN_VOTERS_MAX = 5
 
 /** A large group gives the same lists until its members change. */
 const joined = new WeakMap<object, readonly NodeId[]>()

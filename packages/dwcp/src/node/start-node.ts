@@ -7,7 +7,7 @@ import { createReputation } from '@dwcp/security/reputation'
 import { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
 import { admitToGroup, type GroupAdmission } from '../certificates/group-admission.js'
-import { membersOf } from '../certificates/group-members.js'
+import { membersOf, TOKEN_VOTERS_MAX } from '../certificates/group-members.js'
 import { nodeSigner } from '../certificates/node-signer.js'
 import { keepMembership, type Membership } from '../certificates/sync-membership.js'
 import { askToVerify } from '../durable/ask-to-verify.js'
@@ -308,8 +308,10 @@ async function openParts(
   const voting = {
     group: group?.group,
     cluster: options.group?.cluster ?? 'dwcp',
-    isReady: (peer: NodeId) => fleet.view.metadata(peer)?.isInGroup === true && node.fleet.nodes(peer)[0]?.state === 'alive',
-    addVoter: (peer: NodeId, signal: AbortSignal) => operations.call('group.reconfigure', { add: [peer] }, { signal, user: `node:${id}` }),
+    isReady: (peer: NodeId) => fleet.view.metadata(peer)?.isInGroup === true && fleet.view.isAlive(peer),
+    // A learner would keep the group from switching to PBFT by itself.
+    votersMax: options.group?.protocol === 'auto' ? Number.POSITIVE_INFINITY : TOKEN_VOTERS_MAX,
+    reconfigure: (change: object, signal: AbortSignal) => operations.call('group.reconfigure', { ...change }, { signal, user: `node:${id}` }),
   }
   if (options.membership !== undefined)
     admission = own(await admitToGroup({ ...voting, directory: options.membership, self: id, clock, logger }))

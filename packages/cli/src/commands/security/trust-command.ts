@@ -43,7 +43,7 @@ export function addTrustCommand(program: Command): void {
       'Prints a token that admits the first node or client that uses it in time. Without --node-id, --group, --domain and --role it is for a client, and has the role request.',
     )
     .option('--node-id <name>', 'the only name that may use the token')
-    .option('--group', 'also add the node to the group, as a voter, once it runs; it is then of the trusted domain')
+    .option('--group', 'also add the node to the group once it runs, as a voter until there are five; it is then of the trusted domain')
     .parsed('--lifetime <duration>', 'how long the token is valid, 1s to 24h (default: 10min)', durationIn('1s', '24h'))
     .action(invite)
   addPostQuantumFlag(withCommon(trust.command('join')))

@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { ignoring, messageOf, readFileLimited, replaceFile, unlessAborted, writeAddress } from '@dwcp/base'
+import { TOKEN_VOTERS_MAX } from '@dwcp/core/internal'
 import { isDwcpError } from '@dwcp/interface'
 import { hasFields } from '../../connection/call.js'
 import { ownCommand } from '../../connection/child.js'
@@ -48,7 +49,7 @@ interface Step {
 }
 
 const HOME = `/var/lib/${USER}`
-/** How long the node may take to answer, and to get its vote. */
+/** How long the node may take to answer, and to become a member. */
 const READY_MS = 60_000
 const POLL_MS = 200
 
@@ -67,8 +68,8 @@ export async function installService(order: ServiceOrder, output: Output): Promi
   // Options that stay in the file may name another directory, so then only systemd is asked.
   const isKnown = order.words.length > 0 || !/--dir\b/.test(await read(OPTIONS_FILE))
   const directory = resolve(home, order.node.dir ?? join('.local', 'state', 'dwcp', nodeId))
-  const needsVote = (order.token ?? order.newCluster) !== undefined && order.node.group === undefined
-  const voters = isKnown ? await untilReady(directory, needsVote, signal) : undefined
+  const isInvited = (order.token ?? order.newCluster) !== undefined && order.node.group === undefined
+  const voters = isKnown ? await untilReady(directory, isInvited, signal) : undefined
   await run(['systemctl', 'is-active', UNIT], signal)
   const text = `${nodeId} runs as the service ${UNIT}${voters?.length ? `; the group's voters are ${voters.join(', ')}` : ''}`
   output.tell(text, { nodeId, steps: steps.map(({ what }) => what), voters })
@@ -137,7 +138,7 @@ function identitySteps({ newCluster, node, nodeId, token }: ServiceOrder, member
 }
 
 /** Waits until the node answers, and with `needsVote` until it votes, if it is in a group. @returns the group's voters. */
-async function untilReady(directory: string, needsVote: boolean, signal: AbortSignal): Promise<readonly string[] | undefined> {
+async function untilReady(directory: string, isInvited: boolean, signal: AbortSignal): Promise<readonly string[] | undefined> {
   const late = AbortSignal.timeout(READY_MS)
   let why = 'the node does not answer'
   for (; !late.aborted; await delay(POLL_MS)) {
@@ -145,14 +146,23 @@ async function untilReady(directory: string, needsVote: boolean, signal: AbortSi
     try {
       const status = await statusAt(directory, AbortSignal.any([signal, late]))
       if (status === undefined) return undefined
-      const { incoming, outgoing } = status.members
-      if (!needsVote || (status.leader !== undefined && incoming.includes(status.id) && outgoing.length === 0)) return incoming
-      why = 'the node runs, but has no vote yet: the member that it has joined at adds it when it can, and logs why it cannot'
+      if (!isInvited || isAdded(status)) return status.members.incoming
+      why = 'the node runs, but has no place in the group yet: the member that it has joined at adds it when it can, and logs why it cannot'
     } catch (error) {
       if (!late.aborted) why = isDwcpError(error, 'ERR_CLI_NO_NODE') ? 'the node has not started' : messageOf(error)
     }
   }
   throw cliError('ERR_CLI_SERVICE', `${why}; "journalctl -u ${UNIT}" has the log`)
+}
+
+/** Whether a node has the place that a token gives. A future voter is a learner too, until it has caught up. */
+export function isAdded({
+  id,
+  leader,
+  members: { incoming, learners, outgoing },
+}: Pick<MemberStatus, 'id' | 'leader' | 'members'>): boolean {
+  const hasPlace = incoming.includes(id) || (learners.includes(id) && incoming.length >= TOKEN_VOTERS_MAX)
+  return leader !== undefined && hasPlace && outgoing.length === 0
 }
 
 /** This is no part of the loop, because the bundler's form of `using` throws the error of one round again in all later ones. */

@@ -35,6 +35,7 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
     'onProgress',
     'onRefused',
     'dialFailed',
+    'moreSessions',
     'homesOf',
     'allows',
   ),

@@ -31,6 +31,7 @@ import { SessionLanes } from './session-lanes.js'
 /** Settings of a listener that only the transport uses. */
 export interface ListenHooks {
   readonly instance?: Uint8Array
+  readonly moreSessions?: (() => number) | undefined
   /** Returns why this peer's session is refused, or undefined to accept it. */
   readonly admit?: (peer: Principal, instance: string, previous: Uint8Array) => AmstError | undefined
   /** Gets each new session before its first frame, instead of the queue. */
@@ -153,9 +154,9 @@ export class Listener implements Server {
     if (this.#isClosed) throw amstError('ERR_AMST_REFUSED', 'the listener is closing')
     const wireVersion = agreeVersion(hello.versions)
     if (this.#options.accept?.(peer, remote) === false) throw amstError('ERR_AMST_REFUSED', `"${peer.nodeId}" is not accepted here`)
-    if (this.#sessions.size >= limits.sessions) this.#sessions.makeRoom()
-    if (this.#sessions.size >= limits.sessions)
-      throw amstError('ERR_AMST_LIMIT', `${limits.sessions} sessions are open, which is the limit`)
+    const sessionsMax = limits.sessions + (this.#hooks.moreSessions?.() ?? 0)
+    if (this.#sessions.size >= sessionsMax) this.#sessions.makeRoom()
+    if (this.#sessions.size >= sessionsMax) throw amstError('ERR_AMST_LIMIT', `${sessionsMax} sessions are open, which is the limit`)
     const { services } = this.#hooks
     const serve = hello.service === undefined ? undefined : services?.get(hello.service)
     const unwanted = serve ? undefined : this.#hooks.admit?.(peer, instance, hello.previous)

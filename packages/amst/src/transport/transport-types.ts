@@ -39,6 +39,8 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, Sessi
    * the next one opens a new session. `peers` reports the end with the reason `idle`. @defaultValue sessions stay open
    */
   readonly idle?: { readonly afterMs: number; readonly mayClose: (peer: NodeId) => boolean }
+  /** How many sessions the listener accepts beyond `limits.sessions` just now, such as one for each member of a fleet. @defaultValue none */
+  readonly moreSessions?: () => number
   /** Called within 2 s after this host has woken or changed its addresses. The transport then checks its sessions by itself. */
   readonly hostChanged?: () => void
   /** How many messages to one peer may wait for a session. @defaultValue 1024 */

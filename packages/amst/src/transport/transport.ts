@@ -158,6 +158,7 @@ class SessionTransport implements AmstTransport {
         {
           sharedRate: this.#rate,
           instance: this.#instance,
+          moreSessions: this.#options.moreSessions,
           created: (session) => this.#relaying.attend(session),
           relay: relay && ((socket, hello) => relay.accept(socket, hello)),
           ...(services && { services: new Map(Object.entries(services)) }),

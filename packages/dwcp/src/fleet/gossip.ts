@@ -45,10 +45,11 @@ export function startGossip(parts: GossipParts): Membership {
   )
   own(reputation.onExcluded(({ accused }) => membership.exclude(accused)))
 
+  own(membership.onChange(({ id }) => peers.listed[membership.member(id) === undefined ? 'delete' : 'add'](id)))
   const announced = new Map<NodeId, string>()
   const learnAddress = ({ id, address: text }: Member): void => {
     if (announced.get(id) === text) return
-    setBounded(announced, id, text)
+    setBounded(announced, id, text, peers.listed)
     const parsed = readAddress(text)
     const session = transport.sessionStats(id)
     // A connected node tells its address itself, and a direct session shows which of its hosts can be reached from here.
@@ -58,7 +59,7 @@ export function startGossip(parts: GossipParts): Membership {
   const learnHomes = ({ id, metadata: bytes }: Member): void => {
     const former = profiles.get(id)
     const profile = parseMetadata(bytes)
-    setBounded(profiles, id, profile)
+    setBounded(profiles, id, profile, peers.listed)
     // A greeting or the address book may know of homes that a node which has just started has yet to announce.
     const isDecided = profile?.isHidden === true || (profile?.homes ?? []).length > 0
     if (isDecided && !isDeepStrictEqual(profile?.homes, former?.homes)) peers.setHomes(id, profile?.homes ?? [])

@@ -55,7 +55,7 @@ export function exchangeGreetings(transport: AmstTransport, { peers, fleet, addr
         // A peer that names no address cannot be dialled; nothing else changes.
         return
       }
-      setBounded(fleets, nodeId, named.get(nodeId))
+      setBounded(fleets, nodeId, named.get(nodeId), peers.listed)
       named.delete(nodeId)
       for (const listener of listeners) listener(nodeId)
     }),

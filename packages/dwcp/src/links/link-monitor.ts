@@ -106,6 +106,8 @@ const PROBE_CONCLUSIVE_BYTES = 4 << 20
 
 export function createLinks(parts: {
   readonly forced: NetworkMode | undefined
+  /** The members of the fleet, of which it never forgets what their links are used for. */
+  readonly listed?: ReadonlySet<NodeId>
   /** Whether sessions have to behave as in v1, whatever their links are. */
   readonly isV1: () => boolean
   readonly clock: Clock
@@ -274,7 +276,7 @@ export function createLinks(parts: {
     },
     use(peer, purpose = 'work') {
       const former = used.get(peer)
-      if (former !== 'work' && (former === undefined || purpose !== 'joining')) setBounded(used, peer, purpose)
+      if (former !== 'work' && (former === undefined || purpose !== 'joining')) setBounded(used, peer, purpose, parts.listed)
       if (former === undefined && watched !== undefined && up.has(peer)) startMeasuring(watched, peer)
     },
     lose(peer) {
@@ -284,7 +286,7 @@ export function createLinks(parts: {
     isUsed: (peer) => used.has(peer),
     expectCopies(peer) {
       if (copying.has(peer)) return
-      setBounded(copying, peer, true)
+      setBounded(copying, peer, true, parts.listed)
       // This makes an open session count its streams now.
       watched?.setMode(peer, transportMode(peer))
     },

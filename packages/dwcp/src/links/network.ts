@@ -121,7 +121,9 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const { carriers = DIRECT_CARRIERS } = options
   const unknown = carriers.find((kind) => !DIRECT_CARRIERS.includes(kind))
   if (unknown !== undefined) throw new RangeError(`carriers has "${unknown}": give ${DIRECT_CARRIERS.join(' or ')}, or none for TCP alone`)
-  const links = own(createLinks({ forced, isV1: () => isV1('transport'), clock, logger, onChange: parts.onLinkChange }))
+  const links = own(
+    createLinks({ forced, listed: peers.listed, isV1: () => isV1('transport'), clock, logger, onChange: parts.onLinkChange }),
+  )
   const advisor = createAdvisor({
     isV1: () => isV1('prediction'),
     isNode: (link) => links.isUsed(link),
@@ -149,6 +151,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         self: options.id,
         directory: peers,
         listen: { ...options.listen, host, ...port },
+        moreSessions: () => peers.listed.size,
         streams: (peer) => {
           if (links.isUsed(peer)) return isV1('transport') ? V1_STREAMS : 'auto'
           // On a single stream, heartbeats would wait behind a copy, and healthy workloads would fail over.

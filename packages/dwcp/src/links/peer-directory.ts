@@ -9,6 +9,8 @@ export interface PeerList extends PeerDirectory {
   /** Sets an address that another node has told, unless the configuration has one. */
   learn(node: NodeId, address: Address): void
   nodes(): readonly NodeId[]
+  /** The members that gossip lists, which keeps this up to date. What is known of them never makes room for others. */
+  readonly listed: Set<NodeId>
   /** Notes that a node belongs to this one's fleet: it was configured, it is a member, or a workload has moved between the two. */
   enrol(node: NodeId): void
   /** Whether it was not enrolled, as the target of a move that was refused. A session with it joins no fleets. */
@@ -25,9 +27,11 @@ export function createPeerList(initial: Readonly<Record<NodeId, Address | string
   const addresses = new Map<NodeId, Address>()
   const homes = new Map<NodeId, readonly NodeId[]>()
   const enrolled = new Set(Object.keys(initial))
+  const listed = new Set<NodeId>()
   const watchers = new Set<LatestQueue<NodeId>>()
   for (const [node, address] of Object.entries(initial)) addresses.set(node, typeof address === 'string' ? parseAddress(address) : address)
   return {
+    listed,
     lookup(node) {
       const address = addresses.get(node)
       return address === undefined ? [] : [address]
@@ -53,7 +57,7 @@ export function createPeerList(initial: Readonly<Record<NodeId, Address | string
       const next = given.filter((home) => home !== node).slice(0, MAX_HOMES)
       if (isDeepStrictEqual(next, this.homes(node))) return
       if (next.length === 0) homes.delete(node)
-      else setBounded(homes, node, next)
+      else setBounded(homes, node, next, listed)
       for (const watcher of watchers) watcher.push(node, node)
     },
     changes() {

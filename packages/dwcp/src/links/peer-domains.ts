@@ -73,7 +73,7 @@ export class PeerDomains implements Disposable {
 
   async #follow(): Promise<void> {
     for await (const { kind, peer } of this.#network.transport.peers({ signal: this.#closing.signal })) {
-      if (kind === 'up') setBounded(this.#domains, peer.nodeId, peer)
+      if (kind === 'up') setBounded(this.#domains, peer.nodeId, peer, this.#network.peers.listed)
       this.#changed.notify()
     }
   }

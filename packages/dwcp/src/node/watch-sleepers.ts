@@ -43,7 +43,7 @@ export function watchSleepers(
       // Each start changes a node's free capacity, which matters only to a workload that lacks a replica, and that one is not idle.
       const now = { ...view.metadata(node), free: undefined, isAlive: view.isAlive(node), isMember: view.isMember(node) }
       if (!isDeepStrictEqual(now, known.get(node))) review()
-      setBounded(known, node, now)
+      setBounded(known, node, now, network.peers.listed)
     })
     diskWatch.changes.follow(review)
     network.keepSessions((peer) => durable.current?.keepers?.sharesCopiesWith(peer) === true)

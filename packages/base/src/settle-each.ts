@@ -5,13 +5,14 @@ const AT_ONCE = 8
 export async function settleEach<Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
+  atOnce: number = AT_ONCE,
 ): Promise<readonly PromiseSettledResult<Result>[]> {
   const results: PromiseSettledResult<Result>[] = []
   const left = items.entries()
   const workOn = async (): Promise<void> => {
     for (const [at, item] of left) [results[at]] = await Promise.allSettled([work(item)])
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, workOn))
+  await Promise.all(Array.from({ length: atOnce }, workOn))
   return results
 }
 

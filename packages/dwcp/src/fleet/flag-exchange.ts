@@ -7,6 +7,7 @@ import type { NodeFlags } from '../flags/node-flags.js'
 import { RETRY_MS } from '../limits.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import type { NodeCounts } from '../workloads/node-counts.js'
+import { askEach } from './ask-each.js'
 import type { FleetCalls } from './fleet-calls.js'
 import type { FleetMember } from './fleet-types.js'
 import type { FleetView } from './fleet-view.js'
@@ -91,7 +92,7 @@ export class FlagExchange {
     const { flags, view } = this.#parts
     // A node that was drained is not missed.
     const members = view.nodes().filter(({ isDraining, state }) => !(isDraining && state === 'gone'))
-    const nodes = await Promise.all(members.map((member) => this.#stateOf(member, asksAll)))
+    const nodes = await askEach(members, (member) => this.#stateOf(member, asksAll))
     return { flags: flagsSetBy(flags.orders), orders: flags.orders, nodes }
   }
 

@@ -1,11 +1,13 @@
-// Gathers the log of a program from all nodes, since each has only the lines that were logged there.
+// Gathers the log of a program from the nodes, since each has only the lines that were logged there.
 import { CLOCK_TOLERANCE_MS, LinkedAbort, messageOf, Notifier, sleepUntilAborted } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, isDwcpError, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import { LOGGED_NAME_LENGTH } from '@dwcp/program/internal/wire'
 import * as v from 'valibot'
+import { askEach } from '../fleet/ask-each.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { LogRequest } from '../fleet/fleet-messages.js'
 import type { FleetView } from '../fleet/fleet-view.js'
+import { type NamedPlace, namedPlaces } from '../fleet/named-places.js'
 import { isLaterShard } from '../programs/calls/shards.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import type { LogBook } from './log-book.js'
@@ -16,8 +18,7 @@ export interface LogParts {
   readonly book: LogBook
   readonly calls: FleetCalls
   readonly view: FleetView
-  /** Whether ownership has a record of a workload, also one that has ended. */
-  readonly isKnown: (workload: WorkloadId) => boolean
+  readonly ownership: Pick<OwnershipLedger, 'allKnown' | 'known'>
   /** Whether this node is in a group, and that one is no member of it. */
   readonly isOutsideGroup: (node: NodeId) => boolean
   /** The workloads that the name of a spec stands for. */
@@ -63,6 +64,8 @@ const WAIT_MS = 3000
 /** A follower holds lines back for this long, so that those of a move's source come before those of its target. */
 const REORDER_MS = 100
 const RETRY_MS = 1000
+/** A follower looks for further nodes and logs at most this often. */
+const LOCATE_MS = 500
 /** A node holds a question about one log only, so the follower of a spec asks for each of its logs in turn, with this pause. */
 const POLL_MS = 250
 /** A program may log faster than it is read. The lines so far end after this many pages of a node. */
@@ -104,6 +107,8 @@ class Reading {
   readonly #workload: WorkloadId
   readonly #options: LogOptions & { readonly signal: AbortSignal }
   readonly #positions = new Map<NodeId, Map<WorkloadId, number>>()
+  /** The logs that are read on each node. A follower goes on with the last lines of those that are no longer named. */
+  readonly #asked = new Map<NodeId, Set<WorkloadId>>()
   /** Whether the name is that of a spec. */
   readonly #isSpec: boolean
   readonly #missing = new Set<NodeId>()
@@ -118,24 +123,37 @@ class Reading {
   /** The caller may have made the positions up, so they add no log to those that the name stands for. */
   resume(after: Positions): void {
     const workloads = new Set(this.#workloads())
-    for (const [node, workload, position] of after) if (workloads.has(workload)) this.#advance(node, workload, position)
+    for (const [node, workload, position] of after) {
+      if (!workloads.has(workload)) continue
+      this.#advance(node, workload, position)
+      if (position > 0) this.#include(node, workload)
+    }
   }
 
   /** `lines` must be all that were read and not yet given. */
   batchOf(lines: readonly LogLine[]): Batch {
     const positions = [...this.#positions].flatMap(([node, logs]) => [...logs].map((log) => [node, ...log] as const))
-    return { lines, positions }
+    return { lines, positions: positions.filter(([, , position]) => position > 0) }
   }
 
   async soFar(): Promise<readonly LogLine[]> {
-    const { isKnown, view } = this.#parts
-    const { limit = 1000, signal } = this.#options
+    const { ownership, view } = this.#parts
+    const { limit = 1000, onWarning, signal } = this.#options
     const workloads = this.#workloads()
+    const named = this.#locate()
+    const moved = named?.find(({ epoch }) => epoch > 1)?.workload
+    if (moved !== undefined)
+      onWarning?.(
+        `in a fleet of this size, only the nodes that have or last had ${moved} are asked: for lines of an earlier one, ask there`,
+      )
+    // Any node may have the log of a workload that is forgotten.
+    const asked = named?.length === 0 ? new Map([...this.#asked.keys(), ...view.members()].map((node) => [node, workloads])) : this.#asked
     let lines: readonly LogLine[] = []
     const placesMs = new WeakMap<LogLine, number>()
     const placeOf = (line: LogLine): number => placesMs.get(line) ?? line.timeMs
     const gather = async (node: NodeId): Promise<void> => {
-      for (const workload of workloads) {
+      if (!this.#isUp(node)) return this.#miss(node, 'it is gone')
+      for (const workload of asked.get(node) ?? []) {
         let own: readonly LogLine[] = []
         let page: Page | undefined
         for (let pages = 0; pages < MAX_PAGES && (pages === 0 || page?.isAtEnd === false); pages++) {
@@ -155,16 +173,14 @@ class Reading {
         if (page === undefined) return
       }
     }
-    await Promise.all(this.#nodes().map(gather))
+    await askEach([...asked.keys()], gather)
     signal.throwIfAborted()
     const places = [...view.workloads(), ...view.workloadsOfGone()].filter(
       ({ id }) => workloads.includes(id) || workloads.includes(programOfShard(id)),
     )
     const hasLog = [...this.#positions.values()].some((positions) => positions.get(this.#workload))
-    if (places.length === 0 && !this.#isSpec && !isKnown(this.#workload) && !hasLog)
+    if (places.length === 0 && !this.#isSpec && ownership.known(this.#workload) === undefined && !hasLog)
       throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `no node of the fleet runs ${this.#workload}, or has a log of it`)
-    for (const { id, state } of view.nodes()) if (state !== 'alive' && !this.#positions.has(id)) this.#miss(id, 'it is gone')
-    for (const { node } of places) if (!this.#nodes().includes(node)) this.#miss(node, 'it is gone')
     return lines
   }
 
@@ -176,9 +192,9 @@ class Reading {
     const fresh: LogLine[] = []
     const followNode = async (node: NodeId): Promise<void> => {
       followed.add(node)
-      while (!signal.aborted && this.#nodes().includes(node)) {
+      while (!signal.aborted && this.#isUp(node)) {
         let pauseMs = this.#isSpec ? POLL_MS : 0
-        for (const workload of this.#workloads()) {
+        for (const workload of this.#asked.get(node) ?? []) {
           // A slow reader holds up the questions, and is told of a gap if the log moves on meanwhile.
           while (fresh.length >= 1000 && !signal.aborted) await sleepUntilAborted(clock, REORDER_MS, signal)
           const page = await this.#next(node, workload, !this.#isSpec)
@@ -191,9 +207,15 @@ class Reading {
       }
       followed.delete(node)
     }
+    let locatesAtMs = Number.NEGATIVE_INFINITY
     // Ends with the signal.
     for (;;) {
-      for (const node of this.#nodes()) if (!followed.has(node)) void followNode(node)
+      // This goes through the fleet's workloads, which a busy log must not cause at each batch.
+      if (clock.monotonicMs() >= locatesAtMs) {
+        locatesAtMs = clock.monotonicMs() + LOCATE_MS
+        this.#locate()
+      }
+      for (const node of this.#asked.keys()) if (!followed.has(node) && this.#isUp(node)) void followNode(node)
       await changed.until(() => fresh.length > 0, clock, RETRY_MS, signal)
       if (fresh.length > 0) await sleepUntilAborted(clock, REORDER_MS, signal)
       signal.throwIfAborted()
@@ -238,16 +260,27 @@ class Reading {
     this.#missing.add(node)
   }
 
-  /** A follower goes on with the workloads that a spec gains, and with the last lines of those that it loses. */
   #workloads(): readonly WorkloadId[] {
-    if (!this.#isSpec) return [this.#workload]
-    const read = [...this.#positions.values()].flatMap((positions) => [...positions.keys()])
-    return [...new Set([...(this.#parts.workloadsOf(this.#workload) ?? []), ...read])]
+    return this.#isSpec ? (this.#parts.workloadsOf(this.#workload) ?? []) : [this.#workload]
   }
 
-  #nodes(): readonly NodeId[] {
-    const { self, view } = this.#parts
-    return [...new Set([self, ...view.alive()])]
+  /** Adds to the logs that are read: those of this node, and those of all others or of the named ones. @returns the named ones */
+  #locate(): readonly NamedPlace[] | undefined {
+    const { ownership, self, view } = this.#parts
+    const workloads = new Set(this.#workloads())
+    const logOf = (id: WorkloadId): WorkloadId => (workloads.has(id) ? id : programOfShard(id))
+    const named = namedPlaces(view, ownership, (id) => workloads.has(logOf(id)))
+    for (const node of [self, ...(named ? [] : view.members())]) for (const workload of workloads) this.#include(node, workload)
+    for (const { node, workload } of named ?? []) this.#include(node, logOf(workload))
+    return named
+  }
+
+  #include(node: NodeId, workload: WorkloadId): void {
+    this.#asked.set(node, (this.#asked.get(node) ?? new Set<WorkloadId>()).add(workload))
+  }
+
+  #isUp(node: NodeId): boolean {
+    return node === this.#parts.self || this.#parts.view.isAlive(node)
   }
 }
 

@@ -112,7 +112,6 @@ export function prepareProgramParts(
       const modules = own(new HeldImages(join(dataDirectory, 'uploaded-modules'), clock, MAX_MODULES))
       const directory = join(dataDirectory, 'kept-images')
       const images = own(new KeptImages({ directory, uploads, modules, transport: network.transport, calls, kinds, clock }))
-      const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined
       const isOutsideGroup = (node: string): boolean => node !== self && group !== undefined && !membersOf(group.group).includes(node)
       return {
         env: opened,
@@ -121,7 +120,7 @@ export function prepareProgramParts(
         modules,
         images,
         execs: own(new ExecSessions(self, clock)),
-        logs: { self, book, calls, view, isKnown, isOutsideGroup, workloadsOf: rules.workloadsOf, closing, clock },
+        logs: { self, book, calls, view, ownership, isOutsideGroup, workloadsOf: rules.workloadsOf, closing, clock },
       }
     },
   }

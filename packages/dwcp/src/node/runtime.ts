@@ -31,6 +31,7 @@ import { membersOf } from '../certificates/group-members.js'
 import type { DurableParts } from '../durable/durable-parts.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
+import { askEach } from '../fleet/ask-each.js'
 import type { DiskWatch } from '../fleet/disk-watch.js'
 import type { Rights } from '../fleet/rights.js'
 import { noRoom, type Room } from '../fleet/room.js'
@@ -426,7 +427,7 @@ function settlePreviousRun(
   const isPaused = async (workload: WorkloadId): Promise<boolean> => {
     const others = membersOf(group.group).filter((member) => member !== options.id)
     if (hasCopy(workload) || migrator.arrival(workload) !== undefined) return true
-    return (await Promise.all(others.map((member) => copies.isKept(member, workload, closing)))).includes(true)
+    return (await askEach(others, (member) => copies.isKept(member, workload, closing))).includes(true)
   }
   const onChange = (workload: WorkloadId): void => changes.send({ kind: 'workload', workload })
   if (adopting.size > 0)

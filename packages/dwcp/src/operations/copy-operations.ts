@@ -4,6 +4,8 @@ import * as v from 'valibot'
 import { membersOf } from '../certificates/group-members.js'
 import { askToVerify } from '../durable/ask-to-verify.js'
 import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../durable/copy-types.js'
+import { askEach } from '../fleet/ask-each.js'
+import { namedPlaces } from '../fleet/named-places.js'
 import { Name } from '../links/message-parser.js'
 import type { KnownDisks } from '../machines/off-copies.js'
 import { verifySnapshots } from '../machines/operations/snapshot-operations.js'
@@ -127,8 +129,7 @@ async function verify(workload: WorkloadId | undefined, context: OperationContex
   const before = await askDisks(workload, context)
   const { copies } = await survey(workload, context, before)
   const nodes = [...new Set(copies.flatMap(({ node, state }) => (state === 'unknown' ? [] : [node])))]
-  using _progress = await followProgress(nodes, context, onRead)
-  const found = await Promise.all(nodes.map((node) => verifyOn(node, workload, copies, context)))
+  const found = await withProgress(nodes, (node) => verifyOn(node, workload, copies, context), context, onRead)
   const disks = await askDisks(workload, context)
   const report = await survey(workload, context, disks)
   const former = before.flatMap(({ all }) => all)
@@ -202,17 +203,30 @@ export async function verifyOn(
   }
 }
 
-/** Tells how many bytes these nodes have read, until the result is disposed of. */
-async function followProgress(nodes: readonly NodeId[], context: OperationContext, onRead: (bytes: number) => void): Promise<Disposable> {
+/** Has each node `check` its copies, and meanwhile tells how many bytes they have read. */
+async function withProgress(
+  nodes: readonly NodeId[],
+  check: (node: NodeId) => Promise<readonly CopyFinding[]>,
+  context: OperationContext,
+  onRead: (bytes: number) => void,
+): Promise<readonly (readonly CopyFinding[])[]> {
+  const reading = new Set<NodeId>()
   const counts = new Map<NodeId, { readonly first: number; readonly last: number }>()
   const count = async (node: NodeId): Promise<void> => {
     const page = await pageOn(node, undefined, undefined, context).catch(() => undefined)
     if (page !== undefined) counts.set(node, { first: counts.get(node)?.first ?? page.orderedBytes, last: page.orderedBytes })
   }
-  await Promise.all(nodes.map(count))
-  return every(context.context.clock, PROGRESS_MS, () => {
+  using _progress = every(context.context.clock, PROGRESS_MS, () => {
     onRead([...counts.values()].reduce((sum, { first, last }) => sum + Math.max(0, last - first), 0))
-    for (const node of nodes) void count(node)
+    for (const node of reading) void count(node)
+  })
+  return await askEach(nodes, async (node) => {
+    await count(node)
+    reading.add(node)
+    const findings = await check(node)
+    reading.delete(node)
+    void count(node)
+    return findings
   })
 }
 
@@ -231,6 +245,15 @@ function askDisks(workload: WorkloadId | undefined, context: OperationContext): 
       ? context.fleet.disks.survey(known.grant.workload)
       : known
   return Promise.all(heardDisks(workload, context).map(ask))
+}
+
+/** The nodes that are said to have a workload or its disks. It is empty if all nodes are to be asked. */
+function namedHolders(workload: WorkloadId, disks: readonly KnownDisks[] | undefined, context: OperationContext): readonly NodeId[] {
+  const { fleet, runtime } = context
+  const places = namedPlaces(fleet.view, runtime.ownership, (id) => id === workload)
+  return places === undefined
+    ? []
+    : [...places, ...(disks ?? heardDisks(workload, context)).flatMap(({ all }) => all)].map(({ node }) => node)
 }
 
 async function survey(workload: WorkloadId | undefined, context: OperationContext, disks?: readonly KnownDisks[]): Promise<CopiesReport> {
@@ -259,13 +282,19 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
   const grants = runtime.ownership.allKnown().filter((grant) => grant.ended === undefined && isWanted(grant.workload))
   const members = group === undefined ? [] : membersOf(group.group)
   const nodes = new Set([self.id, ...members, ...self.fleet.nodes().map(({ id }) => id)])
-  const asked = [...nodes].map((node) => ask(node).catch((error: unknown) => void unanswered.set(node, messageOf(error))))
-  const [backups] = await Promise.all([backupsOf(workload, context), ...asked])
+  const named = workload === undefined ? [] : namedHolders(workload, disks, context)
+  const asked = named.length === 0 ? nodes : nodes.intersection(new Set([self.id, ...named]))
+  const [backups] = await Promise.all([
+    backupsOf(workload, context),
+    askEach([...asked], (node) => ask(node).catch((error: unknown) => void unanswered.set(node, messageOf(error)))),
+  ])
   signal.throwIfAborted()
+  const silenceOf = (node: NodeId): string | undefined =>
+    asked.has(node) ? unanswered.get(node) : nodes.has(node) ? 'it was not asked' : 'it is not in the fleet'
   // Without a group, the record of a workload that has left is only history.
   for (const { keepers = [], owner, workload: id } of grants.filter((grant) => group !== undefined || grant.owner === self.id))
     for (const node of keepers) {
-      const silence = nodes.has(node) ? unanswered.get(node) : 'it is not in the fleet'
+      const silence = silenceOf(node)
       const known =
         silence === undefined
           ? ({ state: 'bad', reason: 'its node has no copy' } as const)
@@ -273,7 +302,6 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
       add({ workload: id, node, role: node === owner ? 'owner' : 'replica', ...known })
     }
   for (const known of disks ?? heardDisks(workload, context)) {
-    const silenceOf = (node: NodeId): string | undefined => (nodes.has(node) ? unanswered.get(node) : 'it is not in the fleet')
     for (const one of known.all)
       if (one.sizeBytes > 0 || one.isIncomplete || one.damage !== undefined)
         add(describeDisks(one, known, atRest.get(JSON.stringify([one.id, one.node])), silenceOf(one.node)))

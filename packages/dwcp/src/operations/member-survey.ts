@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { membersOf } from '../certificates/group-members.js'
 import { doubtCopies } from '../durable/doubt-copies.js'
 import { clusterOf } from '../durable/stored-cluster.js'
+import { askEach } from '../fleet/ask-each.js'
 import type { OffWorkloadStatus } from '../fleet/disk-records.js'
 import type { OperationContext } from './entry/operation.js'
 import { Amount, Count, Text } from './entry/schemas.js'
@@ -125,17 +126,24 @@ export async function surveyMembers(
   const { leader = node.id } = node.group.status()
   const others = [...new Set([...membersOf(node.group), leader])].filter((id) => id !== node.id && !except.includes(id))
   const isAsked = (id: NodeId): boolean => network.isConnected(id) && fleet.view.knows(id)
-  if (connects) {
-    for (const id of others) network.greetings.dial(id)
-    await fleet.view.until(() => others.every(isAsked), CONNECT_MS)
+  const reach = async (id: NodeId): Promise<boolean> => {
+    signal.throwIfAborted()
+    if (connects) {
+      network.greetings.dial(id)
+      await fleet.view.until(() => isAsked(id), CONNECT_MS)
+    }
+    await linkLive([id], context)
+    await fleet.view.until(() => !network.isConnected(id) || fleet.view.knows(id), GOSSIP_MS)
+    return isAsked(id)
   }
-  await linkLive(others, context)
-  await fleet.view.until(() => others.every((id) => !network.isConnected(id) || fleet.view.knows(id)), GOSSIP_MS)
+  // In a large group, the first sessions may have closed as idle before the last one is open.
+  const wasReached = await askEach(others, reach)
+  const reached = others.filter((id, at) => isAsked(id) || (wasReached[at] && fleet.view.isAlive(id)))
   const ask = async (id: NodeId): Promise<readonly Holdings[]> => {
     const answer = v.safeParse(HoldingsSchema, await fleet.calls.call(id, { kind: 'holdings' }, signal).catch(() => undefined))
     return answer.success && answer.output.id === id ? [answer.output] : []
   }
-  const answers = await Promise.all(others.filter(isAsked).map(ask))
+  const answers = await askEach(reached, ask)
   signal.throwIfAborted()
   const own = except.includes(node.id) ? [] : [await holdingsOf(context)]
   return [...own, ...answers.flat()].toSorted((one, other) => (one.id < other.id ? -1 : 1))

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { credentialWarnings, messageOf, withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { membersOf } from '../certificates/group-members.js'
+import { askEach } from '../fleet/ask-each.js'
 import { ROLES } from '../node/operation-types.js'
 import { INSPECT, type Operation, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Count, Described, NoArguments, Text } from './entry/schemas.js'
@@ -67,7 +68,7 @@ export const SECURITY_OPERATIONS: Operations = {
             !(isDraining && state === 'gone') && (state === 'alive' || !(group && fleet.view.metadata(id)?.isInGroup)),
         )
         .map(({ id }) => id)
-      const nodes = [...new Set([...listed, ...(group ? membersOf(group.group) : [])])].map((id) =>
+      const nodes = await askEach([...new Set([...listed, ...(group ? membersOf(group.group) : [])])], (id) =>
         ask(id).then(
           (security) => ({ id, security }),
           (error: unknown) => ({ id, whyUnknown: messageOf(error) }),
@@ -75,7 +76,7 @@ export const SECURITY_OPERATIONS: Operations = {
       )
       const { trust } = options
       const admitted: object | undefined = trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined
-      return { nodes: await Promise.all(nodes), admitted }
+      return { nodes: [...nodes], admitted }
     },
   }),
 }

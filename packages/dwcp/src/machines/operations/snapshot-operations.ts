@@ -3,6 +3,7 @@ import { DwcpError, isDwcpError, type NodeId, uidOfDisks, type WorkloadId } from
 import * as v from 'valibot'
 import { isRevoked } from '../../certificates/revoked.js'
 import type { CopyFinding } from '../../durable/copy-types.js'
+import { askEach } from '../../fleet/ask-each.js'
 import type { NodeDisks } from '../../fleet/disk-records.js'
 import type { JobKind, JobOutcome, JobRecord } from '../../jobs/job-types.js'
 import { MACHINE_KIND } from '../../kinds/kind-names.js'
@@ -227,7 +228,7 @@ export async function verifySnapshots(wanted: WorkloadId | undefined, context: O
     return findings
   }
   const byNode = Map.groupBy([...held, ...published.filter(({ node }) => unanswered.includes(node))], ({ node }) => node)
-  return (await Promise.all([...byNode].map(([node, own]) => verifyOn(node, new Set(own.map(({ workload }) => workload)))))).flat()
+  return (await askEach([...byNode], ([node, own]) => verifyOn(node, new Set(own.map(({ workload }) => workload))))).flat()
 }
 
 /** The node of the machine is told last, whether it has the snapshot or not, since that may be on its way there. */

@@ -3,6 +3,7 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Snapshot, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { isRevoked } from '../../certificates/revoked.js'
+import { askEach } from '../../fleet/ask-each.js'
 import type { NodeDisks } from '../../fleet/disk-records.js'
 import { MACHINE_KIND } from '../../kinds/kind-names.js'
 import type { OperationContext } from '../../operations/entry/operation.js'
@@ -68,15 +69,13 @@ export async function surveySnapshots(
   const asked = view
     .nodes()
     .filter(({ domain, isSelf, kinds }) => isSelf || (!isLocal && kinds?.includes(MACHINE_KIND) && domain !== 'untrusted'))
-  const lists = await Promise.all(
-    asked.map(async ({ id: node, isSelf, state }) => {
-      const ask = (): Promise<unknown> => calls.call(node, { kind: 'snapshots', ...withoutUndefined({ workload }) }, signal)
-      const answer = isSelf ? await ownSnapshots(workload, context) : state === 'gone' ? undefined : await ask().catch(() => undefined)
-      if (v.is(v.array(SnapshotSchema), answer)) return answer.map((one) => ({ ...one, node }))
-      if (!isRevoked(node, context.context.options)) unanswered.push(node)
-      return []
-    }),
-  )
+  const lists = await askEach(asked, async ({ id: node, isSelf, state }) => {
+    const ask = (): Promise<unknown> => calls.call(node, { kind: 'snapshots', ...withoutUndefined({ workload }) }, signal)
+    const answer = isSelf ? await ownSnapshots(workload, context) : state === 'gone' ? undefined : await ask().catch(() => undefined)
+    if (v.is(v.array(SnapshotSchema), answer)) return answer.map((one) => ({ ...one, node }))
+    if (!isRevoked(node, context.context.options)) unanswered.push(node)
+    return []
+  })
   signal.throwIfAborted()
   const newest = disks.newest()
   // A node that was silent at a deletion still has the former disks.

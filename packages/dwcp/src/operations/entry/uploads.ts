@@ -4,6 +4,7 @@ import { MAX_ZERO_BYTES, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { membersOf } from '../../certificates/group-members.js'
+import { askEach } from '../../fleet/ask-each.js'
 import type { HeldImages } from '../../kinds/held-images.js'
 import { maxUploadBytes } from '../../kinds/upload-limit.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
@@ -108,10 +109,9 @@ async function findHolder(
       ({ id, domain, isSelf, state }) =>
         members.has(id) && !isSelf && state === 'alive' && domain !== 'untrusted' && view.supports(id, 'shared-uploads'),
     )
-  const answers = await Promise.allSettled(
-    asked.map(async ({ id }) => ({ node: id, ...v.parse(Held, await calls.call(id, { kind: 'find-upload', digest, isModule }, signal)) })),
-  )
-  return answers
-    .flatMap((one) => (one.status === 'fulfilled' && one.value.receivedBytes > 0 ? [one.value] : []))
-    .sort((one, other) => other.receivedBytes - one.receivedBytes)[0]
+  const answers = await askEach(asked, async ({ id }) => {
+    const held = v.safeParse(Held, await calls.call(id, { kind: 'find-upload', digest, isModule }, signal).catch(() => undefined))
+    return held.success && held.output.receivedBytes > 0 ? [{ node: id, ...held.output }] : []
+  })
+  return answers.flat().sort((one, other) => other.receivedBytes - one.receivedBytes)[0]
 }

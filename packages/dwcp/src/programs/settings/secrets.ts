@@ -1,10 +1,11 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import type { Group, Kv } from '@dwcp/acp'
+import { LinkedAbort, settleEach } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import { type EnvSecret, MAX_ENV_NAMES, whyEnvIsTooLarge } from '@dwcp/program/internal/wire'
-import * as v from 'valibot'
 import { asAdministrator, membersOf } from '../../certificates/group-members.js'
+import { ASKED_AT_ONCE, askEach } from '../../fleet/ask-each.js'
 import type { FleetCalls } from '../../fleet/fleet-calls.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import type { Rulebook } from '../../rulebook.js'
@@ -144,17 +145,15 @@ export class Secrets {
   async #findKey(id: string, signal: AbortSignal, from: readonly NodeId[] = this.#others()): Promise<string | undefined> {
     const known = await this.keys.find(id)
     if (known !== undefined) return known
-    const ask = async (node: NodeId): Promise<string> =>
-      v.parse(
-        v.pipe(
-          v.string(),
-          v.check((key) => idOfKey(key) === id),
-        ),
-        await this.#askFor(node, id, { shallFetch: false, signal }),
-      )
-    const key = await Promise.any(from.map(ask)).catch(() => undefined)
+    using search = new LinkedAbort(signal)
+    const answers = await askEach(from, async (node) => {
+      const key = await this.#askFor(node, id, { shallFetch: false, signal: search.signal }).catch(() => undefined)
+      if (typeof key !== 'string' || idOfKey(key) !== id) return undefined
+      search.abort()
+      return key
+    })
     signal.throwIfAborted()
-    return key
+    return answers.find((key) => key !== undefined)
   }
 
   /** The keys that the secrets in the group's store name, and how many more of them no member gives. */
@@ -172,7 +171,7 @@ export class Secrets {
   /** Has the other members that store it fetch the key of these workloads, if they have the right. @returns whether any of them has it now. */
   async #spread(key: string, signal: AbortSignal, workloads: readonly string[]): Promise<boolean> {
     const nodes = this.#others().filter((node) => this.#storesKeyOf(workloads, node))
-    const answers = await Promise.allSettled(nodes.map((node) => this.#askFor(node, idOfKey(key), { shallFetch: true, signal })))
+    const answers = await settleEach(nodes, (node) => this.#askFor(node, idOfKey(key), { shallFetch: true, signal }), ASKED_AT_ONCE)
     return answers.some(({ status }) => status === 'fulfilled')
   }
 

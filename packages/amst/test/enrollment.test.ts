@@ -161,7 +161,7 @@ test('an answer that is incomplete, too long or of another kind is refused', asy
   const answers = [
     Buffer.concat([encodeHello({ kind: 'enrolled', lengthBytes: 5 }), Buffer.from('1234')]),
     Buffer.concat([encodeHello({ kind: 'enrolled', lengthBytes: 5 }), Buffer.from('123456')]),
-    encodeHello({ kind: 'enrolled', lengthBytes: (8 << 20) + 1 }),
+    encodeHello({ kind: 'enrolled', lengthBytes: (32 << 20) + 1 }),
     encodeHello({ kind: 'joined' }),
   ]
   const fake = createServer({ ...tls, minVersion: 'TLSv1.3' }, (socket: TLSSocket) => {

@@ -160,8 +160,8 @@ test('a member that lies, floods or asks for what is not its own gets nothing, a
   for (const forged of [
     Buffer.from('no statement'),
     Buffer.from(`${statement.slice(0, -4)}AAAA`),
-    Buffer.from(Array.from({ length: 20_001 }, () => statement).join('\n')),
-    Buffer.alloc((8 << 20) + 1),
+    Buffer.from(Array.from({ length: 40_001 }, () => statement).join('\n')),
+    Buffer.alloc((32 << 20) + 1),
   ]) {
     await expect(say('trust-statements', forged)).rejects.toMatchObject({ code: expect.stringMatching(/^ERR_AMST_/) })
   }

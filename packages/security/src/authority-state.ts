@@ -15,7 +15,9 @@ export interface IssuedCertificate {
   readonly revoked?: { readonly atMs: number; readonly scope: 'certificate' | 'key' }
 }
 
-const ISSUED_MAX = 20_000
+const ISSUED_MAX = 65_536
+/** The most that 3.4.0 reads. Expired certificates never make a list longer than this. */
+const DROP_EXPIRED_FROM = 20_000
 export const GENERATIONS_MAX = 8
 
 /** One key of the authority. Each rotation adds one. */
@@ -87,9 +89,9 @@ export function checkNameAndKey(
     throw securityError('ERR_SECURITY_NAME_TAKEN', `"${nodeId}" has a certificate for ${other.keyId}: revoke it first`)
 }
 
-/** Gives the list with room for another certificate. A full one first loses the expired certificates that were not revoked. */
+/** Gives the list with room for another certificate. A long one first loses the expired certificates that were not revoked. */
 export function dropExpired(issued: AuthorityState['issued'], nowMs: number): AuthorityState['issued'] {
-  if (issued.length < ISSUED_MAX) return issued
+  if (issued.length < DROP_EXPIRED_FROM) return issued
   const live = issued.filter(({ notAfterMs, revoked }) => notAfterMs > nowMs || revoked !== undefined)
   if (live.length < ISSUED_MAX) return live
   throw securityError('ERR_SECURITY_LIMIT', `there are ${ISSUED_MAX} valid certificates, and no more are allowed: wait until some expire`)

@@ -15,8 +15,9 @@ export interface Bundle {
   readonly statements: readonly string[]
 }
 
-const BUNDLE_CHARACTERS_MAX = 8 << 20
-const STATEMENTS_MAX = 20_000
+const BUNDLE_CHARACTERS_MAX = 32 << 20
+/** A full trust store has 16,384 admissions, 20,000 revocations and a few statements about authorities. */
+const STATEMENTS_MAX = 40_000
 
 const BundleSchema = v.strictObject({
   format: v.literal('dwcp-bundle-1'),

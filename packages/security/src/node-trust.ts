@@ -33,7 +33,7 @@ export interface InviteOptions {
   readonly roles?: readonly string[]
   /** @defaultValue 'untrusted', and with `group` 'trusted' */
   readonly domain?: TrustDomain
-  /** Whether the node that runs on this directory adds the joiner to its group, once, as a voter. @defaultValue false */
+  /** Whether the node that runs on this directory adds the joiner to its group, once: as a voter until there are five. @defaultValue false */
   readonly group?: boolean
   /** How long the token is valid, 1 s to 24 h. @defaultValue 10 minutes */
   readonly lifetimeMs?: number

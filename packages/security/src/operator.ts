@@ -12,6 +12,7 @@ import { isJoinRequest, readJoinRequest, readToken } from './invitation.js'
 import { keyIdOf, rawPublicKey } from './keys.js'
 import { checkRights } from './names.js'
 import type { Member } from './node-trust.js'
+import { requireReadableByAll } from './older-nodes.js'
 import { hasRecord, inOneStep, type RecordOptions } from './record-file.js'
 import { orderOf } from './signed-text.js'
 import { admissionIn } from './statements.js'
@@ -77,7 +78,7 @@ export async function foundCluster(
  * its token. The same node may call again, to renew its certificate or because the answer was lost.
  *
  * @throws `ERR_SECURITY_CERTIFICATE`, `ERR_SECURITY_NAME_TAKEN`, `ERR_SECURITY_REVOKED`, `ERR_SECURITY_EXPIRED`; `ERR_SECURITY_TOKEN`,
- * `ERR_SECURITY_TOKEN_USED`, `ERR_SECURITY_SIGNATURE`; `ERR_SECURITY_MISSING` if there is no authority.
+ * `ERR_SECURITY_TOKEN_USED`, `ERR_SECURITY_SIGNATURE`; `ERR_SECURITY_MISSING` if there is no authority; `ERR_SECURITY_LIMIT`.
  * @public
  */
 export async function enroll(directory: string, text: string, options: EnrollOptions = {}): Promise<Enrolled> {
@@ -110,7 +111,9 @@ export async function enroll(directory: string, text: string, options: EnrollOpt
     const admission = await authority.admission({ nodeId, publicKey: rawKey, roles: rights.roles, domain: rights.domain, order })
     for (const refused of await trust.accept([admission])) throw refused
     const { certificate, notAfterMs } = await authority.issue(request, lifetimeMs === undefined ? {} : { lifetimeMs })
-    const member = trust.list().members.find((one) => one.nodeId === nodeId)
+    const admitted = trust.list().members
+    if (before === undefined) requireReadableByAll(directory, admitted.length, place)
+    const member = admitted.find((one) => one.nodeId === nodeId)
     if (member === undefined) throw securityError('ERR_SECURITY_REVOKED', `"${nodeId}" was revoked meanwhile`)
     return { member, notAfterMs, bundle: authority.bundle(certificate, trust.statements()) }
   })

@@ -11,7 +11,7 @@ import type { RecordKind } from './record-file.js'
 import { orderOf } from './signed-text.js'
 import { Domain, KeyIdText, Name, PublicKeyText, peekStatement, Roles, Serial, type Statement, Text } from './statements.js'
 
-const MEMBERS_MAX = 10_000
+const MEMBERS_MAX = 16_384
 const REVOKED_MAX = 20_000
 const INVITATIONS_MAX = 1000
 export const INVITATION_MAX_MS = 86_400_000

@@ -81,6 +81,7 @@ test('each export refuses wrong arguments with an error that says what is wrong'
     isJoinRequest: [[s.isJoinRequest, NO_TEXT]],
     isSharedAuthority: [[s.isSharedAuthority, NO_TEXT]],
     isStatement: [[s.isStatement, NO_TEXT]],
+    noteOlderNodes: [[(x) => s.noteOlderNodes(x, Array(10_000), { nodes: () => ['a'], isUpgraded: () => true }), NO_TEXT]],
     openAuthority: [
       ...places(s.openAuthority),
       [(x) => authority.issue(x), NO_TEXT],

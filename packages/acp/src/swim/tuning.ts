@@ -17,7 +17,7 @@ export const SWIM_DEFAULTS: SwimTuning = {
   probeIntervalMs: PROBE_INTERVAL_MS,
   suspicionIntervals: SUSPICION_INTERVALS,
   goneListedMs: 3_600_000,
-  membersMax: 10_000,
+  membersMax: 16_384,
 }
 
 /** How often the driver calls `tick` in a probe interval. */

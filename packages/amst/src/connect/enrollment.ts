@@ -32,7 +32,7 @@ export interface EnrollmentOptions {
   readonly signal?: AbortSignal
 }
 
-const ANSWER_BYTES_MAX = 8 << 20
+const ANSWER_BYTES_MAX = 32 << 20
 const ANSWER_TIMEOUT_MS = 30_000
 /** How many callers may wait for an answer. Each holds a request of at most 4 KiB. */
 const WAITING_MAX = 64
@@ -69,7 +69,7 @@ export function answerEnrollments(enroll: Enroll): (socket: Socket) => Promise<v
 /**
  * Asks a listener, over TLS 1.3, for what this node needs to become a member. It needs no certificate yet.
  *
- * @returns the answer of the listener's {@link Enroll}, at most 8 MiB. Trust only what is signed in it.
+ * @returns the answer of the listener's {@link Enroll}, at most 32 MiB. Trust only what is signed in it.
  * @throws `ERR_AMST_REJECTED` with the listener's code in `details.peerCode`; `ERR_AMST_TLS` if the listener enrolls nobody;
  * `ERR_AMST_UNREACHABLE`, `ERR_AMST_LIMIT`, `ERR_AMST_HANDSHAKE`, `ERR_AMST_SECURITY_MISMATCH`, a `TimeoutError` after 30 s, and
  * what `request` rejects with.

@@ -4,11 +4,10 @@ import { decodeFile } from '@dwcp/base/text'
 import { usageError } from '../errors.js'
 import type { Output } from '../terminal/output.js'
 
-const INPUT_BYTES_MAX = 16 << 20
-/** Reading a table takes about a hundred times its size in memory. */
-const TABLE_BYTES_MAX = 32 << 20
+/** The bundle of a full trust store fits. Reading a table takes about a hundred times its size in memory. */
+const INPUT_BYTES_MAX = 32 << 20
 
-/** Reads a text file, or the standard input for `-`, of at most 16 MiB. @throws `ERR_CLI_USAGE` */
+/** Reads a text file, or the standard input for `-`, of at most 32 MiB. @throws `ERR_CLI_USAGE` */
 export async function readText(path: string, name: string): Promise<string> {
   try {
     return plainLines(await readDecoded(path, INPUT_BYTES_MAX))
@@ -18,7 +17,7 @@ export async function readText(path: string, name: string): Promise<string> {
 }
 
 /** Reads the text of a table, or the standard input for `-`. @throws `ERR_CLI_USAGE` past the limit, or if it is no text; the system's error */
-export const readTableText = (path: string): Promise<string> => readDecoded(path, TABLE_BYTES_MAX)
+export const readTableText = (path: string): Promise<string> => readDecoded(path, INPUT_BYTES_MAX)
 
 /** Removes the blanks that terminals and mail programs leave at the ends of lines, since certificates cannot be read with them. */
 const plainLines = (text: string): string => text.replaceAll(/[ \t]*(?:\r\n?|\n)/g, '\n')

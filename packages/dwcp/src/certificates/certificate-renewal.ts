@@ -8,7 +8,7 @@ import { type MembershipContext, OBJECT_TIMEOUT_MS, readText } from './membershi
 const REQUEST_CHANNEL = 'certificate-request'
 const BUNDLE_CHANNEL = 'certificate'
 const MAX_REQUEST_BYTES = 4096
-const MAX_BUNDLE_BYTES = 8 << 20
+const MAX_BUNDLE_BYTES = 32 << 20
 /** The clock may jump at any time, so the dates are looked at this often. */
 const LOOK_MS = 10_000
 const RETRY_MAX_MS = 600_000

@@ -6,6 +6,7 @@ import { type Enroll, type EnrollmentOptions, requestEnrollment } from '@dwcp/am
 import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type Identity, isDwcpError, type Logger, type NodeId } from '@dwcp/interface'
 import { endGroupInvitation, invitedToGroup, type Member, openTrustStore, verifyInviter } from '@dwcp/security'
+import type { FleetVersions } from '@dwcp/security/internal'
 import * as v from 'valibot'
 import { admitNobody } from './direct-renewal.js'
 
@@ -32,6 +33,7 @@ interface AdmissionParts {
   readonly votersMax: number
   /** Does what `dwcp cluster add` does. */
   readonly reconfigure: (changes: Partial<Record<'add' | 'learn', readonly NodeId[]>>, signal: AbortSignal) => Promise<unknown>
+  readonly versions: FleetVersions
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -148,10 +150,13 @@ export async function admitToGroup(parts: AdmissionParts): Promise<GroupAdmissio
     return { cluster: group && cluster, isInvited: member !== undefined && refusal === undefined, refusal }
   }
   return {
-    enroll: (otherwise) => async (text, binding) =>
-      text.startsWith(PREFIX)
-        ? JSON.stringify(await answer(text.slice(PREFIX.length), binding))
-        : (otherwise ?? admitNobody)(text, binding),
+    enroll: (otherwise) => async (text, binding) => {
+      if (text.startsWith(PREFIX)) return JSON.stringify(await answer(text.slice(PREFIX.length), binding))
+      // An idle node does not load this entry.
+      const { noteOlderNodes } = await import('@dwcp/security/internal')
+      await noteOlderNodes(directory, trust.list().members, parts.versions)
+      return (otherwise ?? admitNobody)(text, binding)
+    },
     async [Symbol.asyncDispose]() {
       closing.abort(new DwcpError('ERR_CORE_CLOSED', 'this node is closing'))
       await working

@@ -37,6 +37,8 @@ const CAUSES: Readonly<Record<string, string>> = {
   ERR_SECURITY_MISSING: 'it does not hold the authority: make the token on a host that does, and join there',
   ERR_SECURITY_TOKEN: 'the token has expired, is for another name, or was made on another host: join where it was made, or get a new one',
   ERR_SECURITY_TOKEN_USED: 'another node has used the token: make a new one with dwcp trust invite. If that node is not yours, revoke it',
+  ERR_SECURITY_LIMIT:
+    'the cluster is full. It has at most 16,384 members, and 10,000 while a node may run 3.4.0: the file older-nodes in the identity there names those',
   ERR_SECURITY_NAME_TAKEN: 'another key has this name: choose another name, or revoke that member',
 }
 

@@ -10,8 +10,8 @@ const NEWS_BYTES_MAX = 8192
 /** How many messages with news of one peer may wait. The comparison of the digests makes up for further ones. */
 const NEWS_WAITING_MAX = 8
 /** The most bytes and statements of one object. */
-export const MAX_BYTES: number = 8 << 20
-const MAX_STATEMENTS = 20_000
+export const MAX_BYTES: number = 32 << 20
+const MAX_STATEMENTS = 40_000
 /** Stores that still differ after this time may never agree. */
 const EXCHANGE_MS = 10_000
 

@@ -34,6 +34,8 @@ const FEATURES = [
   'clock-steps',
   // It makes each disk of a machine from an image, knows such disks in the name of a definition, and reads specs with `diskImages`.
   'disk-images',
+  // It lists 16,384 members, and reads the trust store and the bundles of so many.
+  'large-clusters',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -309,9 +309,14 @@ async function openParts(
     group: group?.group,
     cluster: options.group?.cluster ?? 'dwcp',
     isReady: (peer: NodeId) => fleet.view.metadata(peer)?.isInGroup === true && fleet.view.isAlive(peer),
+    versions: {
+      nodes: () => [...fleet.view.members(), ...(group ? membersOf(group.group) : [])].filter((peer) => peer !== id),
+      isUpgraded: (peer: NodeId) => (fleet.view.knows(peer) ? fleet.view.supports(peer, 'large-clusters') : undefined),
+    },
     // A learner would keep the group from switching to PBFT by itself.
     votersMax: options.group?.protocol === 'auto' ? Number.POSITIVE_INFINITY : TOKEN_VOTERS_MAX,
-    reconfigure: (change: object, signal: AbortSignal) => operations.call('group.reconfigure', { ...change }, { signal, user: `node:${id}` }),
+    reconfigure: (change: object, signal: AbortSignal) =>
+      operations.call('group.reconfigure', { ...change }, { signal, user: `node:${id}` }),
   }
   if (options.membership !== undefined)
     admission = own(await admitToGroup({ ...voting, directory: options.membership, self: id, clock, logger }))

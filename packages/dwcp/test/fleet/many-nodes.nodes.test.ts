@@ -129,8 +129,7 @@ test('a node accepts 1,024 sessions more than its fleet has other nodes', async 
   const nodes = new TestNodes()
   const a = await nodes.start('a')
   await acquainted(a, await nodes.start('b', { join: [a.address] }))
-  const open = () =>
-    connect(formatAddress(a.address), { nodeId: 'client', plaintext: true, service: CLIENT_SERVICE, streams: 1 })
+  const open = () => connect(formatAddress(a.address), { nodeId: 'client', plaintext: true, service: CLIENT_SERVICE, streams: 1 })
   // The session of b may be one that a has dialled.
   const fill = async (): Promise<void> => {
     for (let count = 0; count <= 1025; count++) {

@@ -1,7 +1,8 @@
 // Tests that every link from one page of the repository to another leads to a file and a heading that exist.
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, join, normalize, relative } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { basename, dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
+import { headingsOf, manualPages, taskPages, todaysPage } from './manual-pages.mjs'
 import { capture, root } from './workspace.mjs'
 
 const LINK = /\]\((?!\w+:)([^)\s#]*)(?:#([^)\s]+))?\)/g
@@ -15,7 +16,7 @@ test('every link leads to a file and a heading that are there', () => {
   const broken = pages.flatMap((page) =>
     [...withoutCode(page).matchAll(LINK)].flatMap(([link, path = '', heading]) => {
       const target = path === '' ? page : normalize(join(dirname(page), path))
-      const leads = existsSync(join(root, target)) && (heading === undefined || headings(target).has(heading))
+      const leads = existsSync(join(root, target)) && (heading === undefined || hasHeading(target, heading))
       return leads ? [] : [`${page}: ${link}`]
     }),
   )
@@ -41,32 +42,20 @@ test('code and text name no page of docs/ that is not there', () => {
   expect(missing).toEqual([])
 })
 
-test('the README leads to each guide', () => {
-  const readme = readFileSync(join(root, 'README.md'), 'utf8')
-  expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => !readme.includes(`(docs/guides/${name})`))).toEqual([])
+test('the index of its folder leads to each page of the manual', () => {
+  const isListed = (page: string): boolean => todaysPage(join(dirname(page), 'README.md')).includes(`](${basename(page)}`)
+  expect(manualPages().filter((page) => basename(page) !== 'README.md' && !isListed(page))).toEqual([])
 })
 
-test('no guide takes more than ten minutes to read, at 150 words a minute', () => {
-  const shown = (name: string): string => readFileSync(join(root, 'docs', 'guides', name), 'utf8').replaceAll(/<!--[^]*?-->/g, '')
-  const wordsOf = (name: string): number => shown(name).match(/\S*\w\S*/g)?.length ?? 0
-  expect(readdirSync(join(root, 'docs', 'guides')).filter((name) => wordsOf(name) > 1500)).toEqual([])
+test('no task takes more than ten minutes to read, at 150 words a minute', () => {
+  const shown = (page: string): string => todaysPage(page).replaceAll(/<!--[^]*?-->/g, '')
+  expect(taskPages().filter((page) => (shown(page).match(/\S*\w\S*/g)?.length ?? 0) > 1500)).toEqual([])
 })
 
 function withoutCode(page: string): string {
   return readFileSync(join(root, page), 'utf8').replaceAll(/^```[^]*?^```$|`[^`\n]*`/gm, '')
 }
 
-/** Returns the anchors of a page's headings, as GitHub names them. */
-function headings(page: string): ReadonlySet<string> {
-  if (!page.endsWith('.md')) return new Set()
-  const text = readFileSync(join(root, relative('.', page)), 'utf8').replaceAll(/^```[^]*?^```$/gm, '')
-  return new Set(
-    [...text.matchAll(/^#+ (.+)$/gm)].map(([, title = '']) =>
-      title
-        .toLowerCase()
-        .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1')
-        .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
-        .replaceAll(/\s/g, '-'),
-    ),
-  )
+function hasHeading(page: string, anchor: string): boolean {
+  return page.endsWith('.md') && headingsOf(todaysPage(page)).some((heading) => heading.anchor === anchor)
 }

@@ -1,8 +1,8 @@
 // Types what a page of the manual says, as a new user would. Start it as root on Linux by `unshare --mount --net --pid --fork --kill-child
-// node scripts/manual.mjs docs/start.md`. CONTRIBUTING.md says how a page marks its blocks. manual-machines.mjs makes the machines on which
+// node scripts/manual.mjs README.md`. CONTRIBUTING.md says how a page marks its blocks. manual-machines.mjs makes the machines on which
 // they are typed. `--frozen` behind the page types it as 3.4.0 had it.
 import { createMachines } from './manual-machines.mjs'
-import { blocksOf, frozenPage, todaysPage } from './manual-pages.mjs'
+import { blocksOf, frozenPage, typedPage } from './manual-pages.mjs'
 
 /** This only ends a block that hangs. One of 20 commands takes a minute while five pages share a slow host. */
 const LONGEST_BLOCK_MS = Number(process.env['DWCP_MANUAL_BLOCK_MS'] ?? 180_000)
@@ -10,8 +10,8 @@ const LONGEST_BLOCK_MS = Number(process.env['DWCP_MANUAL_BLOCK_MS'] ?? 180_000)
 const READ = ['text', 'mermaid']
 
 const page = process.argv[2] ?? ''
-// Pages that are joined by ' + ' are typed one after the other, on the same machines.
-const texts = page.split(' + ').map(process.argv[3] === '--frozen' ? frozenPage : todaysPage)
+// Pages of 3.4.0 that are joined by ' + ' are typed one after the other, on the same machines.
+const texts = process.argv[3] === '--frozen' ? page.split(' + ').map(frozenPage) : [typedPage(page)]
 const machines = createMachines()
 let typed = 0
 let last

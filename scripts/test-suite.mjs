@@ -75,8 +75,8 @@ const MACHINE_PARTS = {
     installSystemPackages('cloud')
     return runTests(['packages/cli/test/machines/cloud-image', 'packages/cli/test/machines/lan-clones', ...words], {})
   },
-  debian: () => typeGuide('debian', debianFolders),
-  postgresql: () => typeGuide('postgresql', postgresqlFolders),
+  debian: () => typeGuide('debian', 'docs/guides/debian.md', debianFolders),
+  postgresql: () => typeGuide('postgresql', 'docs/guides/postgresql.md', postgresqlFolders),
 }
 
 /** @type {Record<string, (words: string[]) => number>} */
@@ -119,9 +119,8 @@ function buildsOf(releases) {
   return Object.fromEntries(wanted.map(([variable, release]) => [variable, releasedBuild(release)]))
 }
 
-/** @param {string} topic @param {(guide: string) => Record<string, string>} foldersOf */
-function typeGuide(topic, foldersOf) {
-  const guide = `docs/guides/${topic}.md`
+/** @param {string} topic @param {string} guide @param {(guide: string) => Record<string, string>} foldersOf */
+function typeGuide(topic, guide, foldersOf) {
   installSystemPackages(topic)
   const env = { ...toolEnv, DWCP_MANUAL_BLOCK_MS: `${BOOT_MS}`, DWCP_MANUAL_FOLDERS: JSON.stringify(foldersOf(guide)) }
   const apart = ['--mount', '--net', '--pid', '--fork', '--kill-child']

@@ -1,8 +1,10 @@
-// Finds what the user docs show. Those are the README, the manual and the READMEs of the packages, with the examples that they link to.
+// Finds what the user docs show. Those are the README, the manual without its internals, and the READMEs of the packages, with the
+// examples that they link to.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { MANUAL } from './manual-pages.mjs'
 
-const PAGES = ['README.md', 'docs/*.md', 'docs/{guides,reference}/*.md', 'packages/*/README.md']
+const PAGES = ['README.md', ...MANUAL, 'packages/*/README.md']
 const OF_PRIVATE_PACKAGE = /^packages.(base|compliance|sim)\b/
 const EXAMPLES = ['examples/*.mjs', 'examples/*/*.{mjs,ts}']
 const CODE = /^```[^]*?^```|`[^`\n]+`/gm

@@ -5,7 +5,7 @@ import type { SuiteResult } from './run-suite.js'
 
 /** The rows that the text of a page quotes, besides those of the headlines. */
 const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
-  // docs/decisions/005-sealed-data-streams.md
+  // docs/internals/decisions/005-sealed-data-streams.md
   transport: () => true,
 }
 

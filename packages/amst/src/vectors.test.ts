@@ -21,7 +21,7 @@ import { decodeJournal } from './storage/journal-file.ts'
 import { AgreedMode } from './streams/path-mode.ts'
 
 const hash = await loadHash()
-const page = await readFile(new URL('../../../docs/wire/amst.md', import.meta.url), 'utf8')
+const page = await readFile(new URL('../../../docs/internals/wire/amst.md', import.meta.url), 'utf8')
 const hello = Buffer.from('hello')
 
 test.each([
@@ -47,7 +47,7 @@ test.each([
   ['enroll', encodeHello({ kind: 'enroll', request: 'me' })],
   ['enrolled', encodeHello({ kind: 'enrolled', lengthBytes: 5 })],
   ['refuse', encodeHello({ kind: 'refuse', code: 'ERR_AMST_REFUSED', message: 'no' })],
-])('the bytes of "%s" are those that docs/wire/amst.md shows', (name, bytes) => {
+])('the bytes of "%s" are those that docs/internals/wire/amst.md shows', (name, bytes) => {
   expect(page).toContain(`| ${name} | \`${Buffer.from(bytes).toString('hex')}\` |`)
 })
 

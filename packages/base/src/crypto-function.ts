@@ -1,4 +1,4 @@
-// The import `dwcp.crypto` of a module, for every host that runs one. docs/wire/programs.md has its requests and results.
+// The import `dwcp.crypto` of a module, for every host that runs one. docs/internals/wire/programs.md has its requests and results.
 import { constants, createECDH, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
 import { isWeakSignature } from './signature.js'
 

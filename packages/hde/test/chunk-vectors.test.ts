@@ -4,7 +4,7 @@ import { cutChunks } from '@dwcp/native-rdma/chunk'
 import { expect, test } from 'vitest'
 import { createChunkDecoder, createChunkEncoder, createMemoryStore } from '../src/index.ts'
 
-const page = await readFile(join(import.meta.dirname, '../../../docs/wire/chunks.md'), 'utf8')
+const page = await readFile(join(import.meta.dirname, '../../../docs/internals/wire/chunks.md'), 'utf8')
 const vectors = (/```vectors\n([^]*?)```/.exec(page)?.[1] ?? '').trim().split('\n')
 const vectorsOf = (kind: string): readonly Buffer[] =>
   vectors.filter((line) => line.startsWith(`${kind} `)).map((line) => Buffer.from(line.slice(kind.length + 1), 'hex'))

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { bytesBase, createDeltaDecoder } from '../src/index.ts'
 
-const page = await readFile(join(import.meta.dirname, '../../../docs/wire/delta.md'), 'utf8')
+const page = await readFile(join(import.meta.dirname, '../../../docs/internals/wire/delta.md'), 'utf8')
 const lines = (/```vectors\n([^]*?)```/.exec(page)?.[1] ?? '').trim().split('\n')
 const vectors = Array.from({ length: lines.length / 3 }, (_, index) =>
   lines.slice(3 * index, 3 * index + 3).map((line) => Buffer.from(line.split(' ')[1] ?? '', 'hex')),

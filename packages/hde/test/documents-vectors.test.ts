@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { createDecoder, createDictionaryStore, decodeDocuments, type JsonValue } from '../src/index.ts'
 
 async function vectorsOf(page: string, lines: number): Promise<string[][]> {
-  const text = await readFile(join(import.meta.dirname, '../../../docs/wire', page), 'utf8')
+  const text = await readFile(join(import.meta.dirname, '../../../docs/internals/wire', page), 'utf8')
   const all = (/```vectors\n([^]*?)```/.exec(text)?.[1] ?? '').trim().split('\n')
   const values = all.map((line) => line.slice(line.indexOf(' ') + 1))
   return Array.from({ length: all.length / lines }, (_, index) => values.slice(lines * index, lines * (index + 1)))

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { bytesBase, createDecoder } from '../src/index.ts'
 
-const page = await readFile(join(import.meta.dirname, '../../../docs/wire/objects.md'), 'utf8')
+const page = await readFile(join(import.meta.dirname, '../../../docs/internals/wire/objects.md'), 'utf8')
 const vectors = (/```vectors\n([^]*?)```/.exec(page)?.[1] ?? '').trim().split('\n')
 const [, base = '', pageStream = '', pages = '', bytes = '', former = '', documentStream = '', documents = ''] = ['', ...vectors].map(
   (line) => line.slice(line.indexOf(' ') + 1),

@@ -45,7 +45,7 @@ function deltaOf(id: string, isChanged: readonly boolean[], object: Uint8Array):
   return Buffer.concat([Buffer.from(`${id}\0`), count, ...operations])
 }
 
-/** Makes the packets of a v1 node as docs/wire/v1-hde.md describes them, without the code under test. */
+/** Makes the packets of a v1 node as docs/internals/wire/v1-hde.md describes them, without the code under test. */
 export class V1Sender {
   readonly #sent = new Map<string, Uint8Array>()
 

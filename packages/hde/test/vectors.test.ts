@@ -4,7 +4,7 @@ import { afterAll, expect, test, vi } from 'vitest'
 import { createCodec } from '../src/index.ts'
 import { codeOf, frames, noise, pagesOf, region } from './support.ts'
 
-const page = readFileSync(new URL('../../../docs/wire/hde.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../docs/internals/wire/hde.md', import.meta.url), 'utf8')
 const options = { workload: 'w', regions: [region(8, 8, 64)] }
 
 interface Vector {
@@ -19,7 +19,7 @@ const vectors: readonly Vector[] = [...page.matchAll(/^### (.+)\n\n```vectors\n(
   chunks: [...lines.matchAll(/^chunk (.+)$/gm)].map(([, json = '']) => json),
 }))
 
-/** Writes a chunk in the form that docs/wire uses. */
+/** Writes a chunk in the form that docs/internals/wire uses. */
 function written(chunk: StateChunk): string {
   if (chunk.kind === 'pages') return JSON.stringify({ ...chunk, pages: [...chunk.pages], bytes: Buffer.from(chunk.bytes).toString('hex') })
   return JSON.stringify(chunk.kind === 'opaque' ? { ...chunk, bytes: Buffer.from(chunk.bytes).toString('hex') } : chunk)

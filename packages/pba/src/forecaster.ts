@@ -58,7 +58,7 @@ const LONGEST_SECONDS = 60
 
 /**
  * Creates a forecaster for the rate, round trip and losses of one link. Its intervals contain the later value in four of five cases. See
- * docs/decisions/010-forecasts.md.
+ * docs/internals/decisions/010-forecasts.md.
  *
  * @example
  * ```ts

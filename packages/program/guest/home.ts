@@ -1,5 +1,5 @@
 // Whose heap this is. In a class that sleeps each object has its own, and the node's shard does what concerns all objects: it routes
-// requests, numbers effects, and holds the requests of readers and gateways. docs/wire/sleepers.md has the messages.
+// requests, numbers effects, and holds the requests of readers and gateways. docs/internals/wire/sleepers.md has the messages.
 import { CLASS_REQUEST } from '@dwcp/interface'
 import { ANSWER, host } from './host.js'
 

@@ -1,4 +1,4 @@
-// Carries out what a shard asks of the heap of one object. docs/wire/sleepers.md has the requests.
+// Carries out what a shard asks of the heap of one object. docs/internals/wire/sleepers.md has the requests.
 import { type FeedWait, MAX_ANSWER_LENGTH } from '@dwcp/interface/internal'
 import { Feed } from '../src/feed.js'
 import { answer, type Held, turn } from './calls.js'

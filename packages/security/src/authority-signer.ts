@@ -5,7 +5,7 @@ import { securityError } from './errors.js'
 import { publicKeyDer, readKey } from './keys.js'
 import { openRecordDirectory, type RecordOptions, readRecord } from './record-file.js'
 
-/** Each order begins with this text and its length (docs/wire/pbft.md). No certificate or statement does. */
+/** Each order begins with this text and its length (docs/internals/wire/pbft.md). No certificate or statement does. */
 const ORDER_HEAD = Buffer.from('\0\x0fdwcp pbft order')
 
 /**

@@ -1,4 +1,4 @@
-// What the host offers to a program: docs/reference/wasm-abi.md.
+// What the host offers to a program: docs/internals/wasm-abi.md.
 
 // @ts-ignore: decorator
 @external('dwcp', 'now')

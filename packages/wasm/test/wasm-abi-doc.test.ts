@@ -8,11 +8,11 @@ import { expect, test } from 'vitest'
 import { createWasmDriver } from '../src/index.ts'
 import { move } from './carry.ts'
 
-const page = await readFile(new URL('../../../docs/reference/wasm-abi.md', import.meta.url), 'utf8')
+const page = await readFile(new URL('../../../docs/internals/wasm-abi.md', import.meta.url), 'utf8')
 
 function block(language: string): string {
   const found = new RegExp(`\`\`\`${language}\n([^]*?)\`\`\``).exec(page)?.[1]
-  if (found === undefined) throw new Error(`docs/reference/wasm-abi.md has no ${language} block`)
+  if (found === undefined) throw new Error(`docs/internals/wasm-abi.md has no ${language} block`)
   return found
 }
 

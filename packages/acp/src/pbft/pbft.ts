@@ -31,7 +31,7 @@ const STALL_RATIO = 0.25
 
 /**
  * One member of a PBFT group (Castro and Liskov, 1999), as a pure state machine without clock and I/O. Its inputs are checked messages, the
- * time and finished writes. {@link Pbft.ready} returns what to write, send and apply. docs/reference/pbft.md explains the protocol.
+ * time and finished writes. {@link Pbft.ready} returns what to write, send and apply. docs/internals/pbft.md explains the protocol.
  */
 export class Pbft {
   readonly id: MemberId

@@ -5,7 +5,7 @@
  * majority counts on it twice, committed entries can be lost. So a member with an empty or damaged disk draws a recovery number and sends
  * it with all its votes and acknowledgements. These count for nothing until the member has stored an entry that admits it, and knows that
  * it is committed. That entry is newer than the loss, and a majority has it without the member. A candidate that still counts on the
- * member's lost votes or entries lacks it, so that majority does not elect it (docs/reference/consensus.md has the proof).
+ * member's lost votes or entries lacks it, so that majority does not elect it (docs/internals/consensus.md has the proof).
  *
  * A new group begins only when all of its voters agree, not a majority. If the group had begun before, one of them would object.
  */

@@ -1,4 +1,4 @@
-/** The messages of membership and their bytes (docs/wire/swim.md). */
+/** The messages of membership and their bytes (docs/internals/wire/swim.md). */
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { wireReader } from '../wire/wire-reader.js'

@@ -1,6 +1,6 @@
 /**
  * One member of a fleet as a pure state machine: SWIM (Das, Gupta and Motivala 2002) with Lifeguard (arXiv 1707.00788).
- * docs/decisions/012-membership.md says where it departs from them, and why.
+ * docs/internals/decisions/012-membership.md says where it departs from them, and why.
  */
 import { GRACE_MS, type Stopwatch, seededRandom } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'

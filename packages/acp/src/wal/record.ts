@@ -3,7 +3,7 @@ import type { Term } from '../raft/entry.js'
 import type { Index } from '../raft/quorum.js'
 import type { LogEntry, LogId } from './wal.js'
 
-// The format of a record in the write-ahead log. docs/wire/wal.md describes each byte.
+// The format of a record in the write-ahead log. docs/internals/wire/wal.md describes each byte.
 const RECORD_HEADER_BYTES = 40
 /** Records begin at multiples of this, so that the next one can be found behind a damaged length. */
 export const ALIGN_BYTES = 8

@@ -7,7 +7,7 @@ import type { Entry } from '../raft/entry.ts'
 import type { Content, Message } from '../raft/message.ts'
 import { decodeMessage, encodeMessage } from './message-codec.ts'
 
-const page = await readFile(new URL('../../../../docs/wire/acp.md', import.meta.url), 'utf8')
+const page = await readFile(new URL('../../../../docs/internals/wire/acp.md', import.meta.url), 'utf8')
 const envelope = { cluster: Uint8Array.from({ length: 16 }, (_, n) => n), epoch: 1 }
 const said = (content: Content, term = 7): Message => ({ from: 'a', to: 'b', term, ...content })
 const configuration = configurationFrom({ ...stateOf(NO_MEMBERS), incoming: ['a', 'b', 'c'], learners: ['d'] })
@@ -37,7 +37,7 @@ const messages: Readonly<Record<string, Content>> = {
   'timeout now': { kind: 'timeout-now' },
 }
 
-test.each(Object.entries(messages))('"%s" has the bytes that docs/wire/acp.md shows, and is read back from them', (name, content) => {
+test.each(Object.entries(messages))('"%s" has the bytes that docs/internals/wire/acp.md shows, and is read back from them', (name, content) => {
   const bytes = encodeMessage(envelope, said(content))
   expect(page).toContain(`| ${name} | \`${Buffer.from(bytes).toString('hex')}\` |`)
   expect(decodeMessage(bytes, 'a', 'b')).toEqual({ envelope, message: said(content) })

@@ -27,7 +27,7 @@ const KINDS = [
 ] as const
 
 /**
- * The format is in docs/wire/acp.md. The transport knows sender and receiver.
+ * The format is in docs/internals/wire/acp.md. The transport knows sender and receiver.
  *
  * @throws RangeError if the cluster's id is not 16 bytes long.
  */

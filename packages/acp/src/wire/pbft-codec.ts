@@ -1,4 +1,4 @@
-// PBFT's messages and what a member stores. docs/wire/pbft.md describes each byte.
+// PBFT's messages and what a member stores. docs/internals/wire/pbft.md describes each byte.
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import { MEMBERS_MAX, MEMBERS_MIN, type PbftConfiguration } from '../pbft/data/configuration.js'
 import {

@@ -17,7 +17,7 @@ const WRITE: RecordContent = {
   entries: [{ index: 5, term: 7, data: bytes('five') }],
 }
 
-const page = await readFile(new URL('../../../../docs/wire/wal.md', import.meta.url), 'utf8')
+const page = await readFile(new URL('../../../../docs/internals/wire/wal.md', import.meta.url), 'utf8')
 const vectors = new Map(
   /```vectors\n([^]*?)```/
     .exec(page)?.[1]

@@ -1,4 +1,4 @@
-// How the ends of a session agree on a direct carrier: docs/wire/carriers.md.
+// How the ends of a session agree on a direct carrier: docs/internals/wire/carriers.md.
 import { createHmac, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { Backoff, ByteReader, ByteWriter, messageOf } from '@dwcp/base'

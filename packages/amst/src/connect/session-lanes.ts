@@ -1,4 +1,4 @@
-// How the ends of a session open lanes: docs/wire/pipe.md.
+// How the ends of a session open lanes: docs/internals/wire/pipe.md.
 import { createHmac, randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { closeSync } from 'node:fs'

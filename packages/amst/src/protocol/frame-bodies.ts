@@ -1,7 +1,7 @@
 import { ByteWriter } from '@dwcp/base'
 import { amstError } from '../errors.js'
 
-/** The bodies of control frames, as docs/wire/amst.md describes them. */
+/** The bodies of control frames, as docs/internals/wire/amst.md describes them. */
 
 const TEXT_BYTES_MAX = 1024
 

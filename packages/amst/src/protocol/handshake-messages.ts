@@ -9,7 +9,7 @@ import { TICKET_BYTES } from './relay-messages.js'
 
 /**
  * A hello is the first message on every connection, in both directions: magic, version, kind, length, and fields in msgpack. See
- * docs/wire/amst.md. The preamble is all but the fields.
+ * docs/internals/wire/amst.md. The preamble is all but the fields.
  */
 const PREAMBLE_BYTES = 8
 const HELLO_BYTES_MAX = 4096

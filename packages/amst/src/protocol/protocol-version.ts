@@ -3,7 +3,7 @@ import { amstError } from '../errors.js'
 /** A range of versions of the frames, which follow the hellos. */
 export type WireVersions = readonly [least: number, most: number]
 
-/** The versions that this release speaks. docs/wire/amst.md describes them. */
+/** The versions that this release speaks. docs/internals/wire/amst.md describes them. */
 export const WIRE_VERSIONS: WireVersions = [1, 1]
 
 /** @returns the highest version that both ends speak. @throws `ERR_AMST_VERSION` if they have none in common. */

@@ -1,4 +1,4 @@
-// What a relay, its callers and its targets say to each other over their sessions: docs/wire/relay.md.
+// What a relay, its callers and its targets say to each other over their sessions: docs/internals/wire/relay.md.
 
 /** Asks a relay for a ticket. The request is the target's name, and the answer is the ticket. */
 export const TICKET_CHANNEL = 'amst.ticket'

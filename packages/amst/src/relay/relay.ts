@@ -1,4 +1,4 @@
-// The messages are described in docs/wire/relay.md.
+// The messages are described in docs/internals/wire/relay.md.
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { disposable, messageOf } from '@dwcp/base'

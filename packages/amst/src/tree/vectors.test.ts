@@ -10,7 +10,7 @@ import { decodeOffer, decodeQuestion, encodeOffer, encodeQuestion, resumeKey } f
 import { PackReader, packFailure } from './pack.ts'
 import { framed, recordsIn } from './records.ts'
 
-const page = await readFile(new URL('../../../../docs/wire/trees.md', import.meta.url), 'utf8')
+const page = await readFile(new URL('../../../../docs/internals/wire/trees.md', import.meta.url), 'utf8')
 const name = (text: string): Buffer => Buffer.from(text)
 const mtimeNs = 1_000_000_000_123_456_789n
 
@@ -42,7 +42,7 @@ test.each([
   ['offer', encodeOffer({ comparesContents: true, directory: name('a/b') })],
   ['question', encodeQuestion({ comparesContents: false, resumes: true, paths: [name('a'), name('b/')] })],
   ['resume key', Buffer.from(resumeKey(name('to'), name('src/a'), 5, mtimeNs))],
-] as const)('the bytes of "%s" are those that docs/wire/trees.md shows', (what, bytes) => {
+] as const)('the bytes of "%s" are those that docs/internals/wire/trees.md shows', (what, bytes) => {
   expect(page).toContain(`| ${what} | \`${what === 'resume key' ? bytes.toString() : bytes.toString('hex')}\` |`)
 })
 

@@ -2,7 +2,7 @@ import { ByteWriter } from '@dwcp/base'
 import { amstError } from '../errors.js'
 import type { V1Limits } from './limits.js'
 
-/** The header of a chunk, which is v1's only frame: this header, then the bytes. See docs/wire/v1-amst.md. */
+/** The header of a chunk, which is v1's only frame: this header, then the bytes. See docs/internals/wire/v1-amst.md. */
 export interface ChunkHeader {
   /** The number of the chunk in its transfer, from 0. */
   readonly id: number

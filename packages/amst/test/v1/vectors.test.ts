@@ -84,8 +84,8 @@ test('what sendV1 sends of that object are the chunks of the v1 node, byte for b
   })
 })
 
-test('the headers that docs/wire/v1-amst.md shows are those of the v1 node', async () => {
-  const page = await readFile(new URL('../../../../docs/wire/v1-amst.md', import.meta.url), 'utf8')
+test('the headers that docs/internals/wire/v1-amst.md shows are those of the v1 node', async () => {
+  const page = await readFile(new URL('../../../../docs/internals/wire/v1-amst.md', import.meta.url), 'utf8')
   for (const chunk of chunks) {
     const words = [0, 4, 8, 12].map((at) => chunk.readUInt32BE(at).toString(16).padStart(8, '0'))
     expect(page).toContain(`\`${words.join(' ')}\``)

@@ -1,4 +1,4 @@
-/** The signed header of a batch. See docs/wire/state.md. */
+/** The signed header of a batch. See docs/internals/wire/state.md. */
 
 import { hash, type KeyObject, sign } from 'node:crypto'
 import { ByteWriter, verifySignature } from '@dwcp/base'

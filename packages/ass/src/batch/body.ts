@@ -1,4 +1,4 @@
-/** The writes of a batch. See docs/wire/state.md. */
+/** The writes of a batch. See docs/internals/wire/state.md. */
 
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'

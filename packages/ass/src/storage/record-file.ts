@@ -1,4 +1,4 @@
-// The format is described in docs/wire/state-disk.md.
+// The format is described in docs/internals/wire/state-disk.md.
 import type { FileHandle } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { ByteReader, ByteWriter } from '@dwcp/base'

@@ -1,4 +1,4 @@
-// Commands and snapshots are described in docs/wire/state-disk.md.
+// Commands and snapshots are described in docs/internals/wire/state-disk.md.
 import { buffer } from 'node:stream/consumers'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { isDwcpError, type NodeId, type StateMachine } from '@dwcp/interface'

@@ -39,7 +39,7 @@ const KINDS = ['query', 'answer', 'fetch', 'fetched', 'store', 'push', 'done', '
 const malformed = (reason: string, offset: number): Error =>
   new DwcpError('ERR_ASS_MALFORMED', `A message of state synchronization cannot be read at byte ${offset}: ${reason}`)
 
-/** Encodes the messages of one fleet, as docs/wire/state-sync.md describes them. */
+/** Encodes the messages of one fleet, as docs/internals/wire/state-sync.md describes them. */
 export class MessageCodec {
   readonly #fleetTag: number
 

@@ -1,4 +1,4 @@
-// The frame of the state stream that announces a run of the pipe: docs/wire/pipe.md.
+// The frame of the state stream that announces a run of the pipe: docs/internals/wire/pipe.md.
 import { DwcpError, type PipeRun } from '@dwcp/interface/internal'
 import { ByteReader } from '../byte-reader.js'
 import { ByteWriter } from '../byte-writer.js'

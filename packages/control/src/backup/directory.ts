@@ -1,4 +1,4 @@
-// Backups in a plain directory. docs/wire/backup.md describes the files.
+// Backups in a plain directory. docs/internals/wire/backup.md describes the files.
 import { hash } from 'node:crypto'
 import { open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'

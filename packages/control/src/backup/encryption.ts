@@ -1,4 +1,4 @@
-// The encryption of a backup that has a passphrase. docs/wire/backup.md describes the format.
+// The encryption of a backup that has a passphrase. docs/internals/wire/backup.md describes the format.
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes, scrypt } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import { isArrayBuffer } from 'node:util/types'

@@ -1,4 +1,4 @@
-// What a cluster remembers about the hand-overs of one workload. docs/wire/handover.md describes the protocol.
+// What a cluster remembers about the hand-overs of one workload. docs/internals/wire/handover.md describes the protocol.
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import type { WorkloadReport } from '../plan/plan-types.js'

@@ -1,5 +1,5 @@
 // Keeps the trust store of a client up to date. Statements flow only from nodes to clients, and only the authority's signature counts, so
-// it does not matter which node gives them. The format is in docs/wire/trust.md.
+// it does not matter which node gives them. The format is in docs/internals/wire/trust.md.
 
 import type { Session } from '@dwcp/amst/sessions'
 import type { Logger } from '@dwcp/interface'

@@ -1,5 +1,5 @@
 // Renews a certificate over a connection of its own, on which the caller shows none. So it works after the certificate has expired. The
-// format is in docs/wire/trust.md.
+// format is in docs/internals/wire/trust.md.
 
 import { X509Certificate } from 'node:crypto'
 import { type Enroll, requestEnrollment } from '@dwcp/amst/sessions'

@@ -1,5 +1,5 @@
 // Tells a node that has just joined about the group, and adds it if its token was made for that. The right is a record in the directory
-// of the holder that made the token, so nothing that the joiner sends can claim it. The format is in docs/wire/trust.md.
+// of the holder that made the token, so nothing that the joiner sends can claim it. The format is in docs/internals/wire/trust.md.
 
 import type { Group } from '@dwcp/acp'
 import { type Enroll, type EnrollmentOptions, requestEnrollment } from '@dwcp/amst/sessions'

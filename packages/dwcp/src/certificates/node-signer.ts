@@ -32,7 +32,7 @@ interface Keys {
 
 /**
  * Makes the signer of a node, or none if it has no TLS. It signs with the key of its certificate. A trust store knows the keys of all
- * members; without one, each signature carries the signer's certificates (docs/wire/swim.md).
+ * members; without one, each signature carries the signer's certificates (docs/internals/wire/swim.md).
  */
 export function nodeSigner({ tls, trust, clock = systemClock }: Pick<TransportOptions, 'tls' | 'trust' | 'clock'>): Signer | undefined {
   return tls && new CertificateSigner(() => credentialsOf(tls), trust, clock)

@@ -28,7 +28,7 @@ const EXCHANGE_MS = 5000
 /**
  * Does for `listen` and `connect` with an identity what a node does with `membership`: it exchanges members, revocations and new
  * authorities, and the certificate is renewed by a peer that has the authority, or here if the authority is in `directory`. The format
- * is in docs/wire/trust.md.
+ * is in docs/internals/wire/trust.md.
  *
  * @throws as `openIdentity` and `openTrustStore` of @dwcp/security.
  * @public

@@ -1,4 +1,4 @@
-// What two trust stores need to find out which statements they do not share. The format is in docs/wire/trust.md.
+// What two trust stores need to find out which statements they do not share. The format is in docs/internals/wire/trust.md.
 
 import { hash } from 'node:crypto'
 

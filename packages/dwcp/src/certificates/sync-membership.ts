@@ -51,7 +51,7 @@ const LIFETIME_MS = 7 * 24 * 3_600_000
  *   after the certificate has expired, if the key is still admitted.
  *
  * If the authority is in `directory`, this node renews the certificates of the members. Only signed statements of peers count. The
- * format is in docs/wire/trust.md.
+ * format is in docs/internals/wire/trust.md.
  *
  * @throws as `openIdentity` and `openTrustStore` of @dwcp/security.
  */

@@ -117,7 +117,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly postQuantum?: 'require'
   /**
    * How the packing of each batch of memory is chosen. `learned` takes the one that is expected to arrive first at the last measured
-   * rate of the link; `profile` goes by the link's class alone (docs/decisions/009-choosing-codecs.md). @defaultValue 'learned'
+   * rate of the link; `profile` goes by the link's class alone (docs/internals/decisions/009-choosing-codecs.md). @defaultValue 'learned'
    */
   readonly encodingChoice?: 'learned' | 'profile'
   /**
@@ -139,7 +139,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   /** How many bytes of the eventual shared state one node may write. Give all nodes the same. @defaultValue 64 MiB */
   readonly stateBytes?: number
   /**
-   * Makes the node a member of a replicated group, which keeps one log and a key-value store (docs/reference/consensus.md,
+   * Makes the node a member of a replicated group, which keeps one log and a key-value store (docs/internals/consensus.md,
    * docs/reference/store.md). Under Raft its members must be of the trusted domain, under PBFT they need not
    * (docs/guides/pbft.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
    */

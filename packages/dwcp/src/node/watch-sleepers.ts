@@ -5,7 +5,7 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import { setBounded } from '../links/bounded-map.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-/** A message on it is the name of a workload for which a call waits: docs/wire/keepers.md. */
+/** A message on it is the name of a workload for which a call waits: docs/internals/wire/keepers.md. */
 const CHANNEL = 'dwcp.called.1'
 /** A client repeats its question ten times a second. The replicas of a workload are told at most once in this time. */
 const TELL_EVERY_MS = 1_000

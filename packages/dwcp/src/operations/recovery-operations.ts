@@ -57,7 +57,7 @@ const SurveySchema: v.GenericSchema<unknown, Survey> = v.object({
   isRecovered: v.optional(v.boolean()),
   identity: v.optional(Text),
 })
-const BY_HAND = 'begin another group with --successor-of, as docs/reference/consensus.md describes'
+const BY_HAND = 'begin another group with --successor-of, as docs/internals/consensus.md describes'
 const ANEW =
   'if all have lost their data, start one node with --group and a new --cluster, add the others, and restore a backup (docs/guides/recovery.md)'
 

@@ -1,4 +1,4 @@
-// The host of docs/reference/wasm-abi.md for one class, in the calling thread. Like a node, it gets a state back by a replay of its inputs.
+// The host of docs/internals/wasm-abi.md for one class, in the calling thread. Like a node, it gets a state back by a replay of its inputs.
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { cryptoFunction, messageOf } from '@dwcp/base'
 import { findChangedVariables, instantiateSleepers, moduleTraits } from '@dwcp/wasm/internal'

@@ -1,4 +1,4 @@
-// The form in which a client has many requests open. docs/wire/requests.md describes each byte.
+// The form in which a client has many requests open. docs/internals/wire/requests.md describes each byte.
 import { createHash } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'

@@ -1,4 +1,4 @@
-// How a node knows and tells the number of a program's shards. docs/wire/requests.md describes the bytes.
+// How a node knows and tells the number of a program's shards. docs/internals/wire/requests.md describes the bytes.
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { customSection, moduleTraits } from '@dwcp/wasm/internal/host'
 import { encodeCustomSection } from './custom-section.js'

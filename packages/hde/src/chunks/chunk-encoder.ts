@@ -53,7 +53,7 @@ export interface ChunkEncoder {
   ): Promise<ChunkHave>
   /**
    * Encodes the parts that the decoder lacks by `have`, or the whole object without it. The object must be the one that `have` is about.
-   * docs/wire/chunks.md describes the frames.
+   * docs/internals/wire/chunks.md describes the frames.
    *
    * @throws errors of reading the object; `signal.reason`.
    */

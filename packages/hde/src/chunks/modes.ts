@@ -19,7 +19,7 @@ export const MODE_SIZES: Readonly<Record<ChunkMode, ChunkSizes>> = {
 /** The sizes of the pieces that missing chunks are cut into. Smaller pieces would not pay, because each costs a tag. */
 export const PIECE_SIZES: ChunkSizes = { leastBytes: 128, averageBytes: 512, mostBytes: 4096 }
 
-/** The numbers of modes and digests on the wire, as in docs/wire/chunks.md. */
+/** The numbers of modes and digests on the wire, as in docs/internals/wire/chunks.md. */
 export const MODE_CODES: Readonly<Record<ChunkMode, number>> = { content: 1, pages: 2 }
 export const DIGEST_CODES: Readonly<Record<DigestKind, number>> = { 'xxh3-128': 1, blake3: 2 }
 export const DIGEST_BYTES: Readonly<Record<DigestKind, number>> = { 'xxh3-128': 16, blake3: 32 }

@@ -4,7 +4,7 @@ import { readerOf } from '../reader-of.js'
 import { type ChunkMode, DIGEST_BYTES, DIGEST_CODES, type DigestKind, digestKindOf, MODE_CODES, modeOf } from './modes.js'
 import { TAG_BYTES } from './runs.js'
 
-/** The version of the format that docs/wire/chunks.md describes. */
+/** The version of the format that docs/internals/wire/chunks.md describes. */
 const VERSION = 1
 const KINDS = { open: 1, parts: 2 } as const
 const LEVELS = ['runs', 'chunks', 'pieces'] as const

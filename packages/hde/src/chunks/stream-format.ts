@@ -4,7 +4,7 @@ import { corrupt, limitExceeded } from '../errors.js'
 import { checkMethod, type Packed } from '../packing.js'
 import { DIGEST_BYTES, DIGEST_CODES, type DigestKind, digestKindOf } from './modes.js'
 
-/** The first bytes of a stream of chunks, as in docs/wire/chunks.md. */
+/** The first bytes of a stream of chunks, as in docs/internals/wire/chunks.md. */
 export const CHUNK_MAGIC: Uint8Array = new TextEncoder().encode('DWCPchnk')
 export const FRAMES = { group: 1, end: 2 } as const
 

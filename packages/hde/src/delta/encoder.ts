@@ -58,7 +58,7 @@ export interface DeltaEncodeOptions {
 /** Encodes objects as delta streams. @public */
 export interface DeltaEncoder {
   /**
-   * Yields the stream that docs/wire/delta.md describes, in pieces. Joined, they make a file. One block is in memory at a time.
+   * Yields the stream that docs/internals/wire/delta.md describes, in pieces. Joined, they make a file. One block is in memory at a time.
    *
    * @throws `signal.reason`; errors of reading the object or the base.
    */

@@ -3,7 +3,7 @@ import type { Digest } from '@dwcp/interface'
 import { corrupt, unsupportedVersion } from '../errors.js'
 import { readDigest } from '../reader-of.js'
 
-/** The first bytes of a delta stream, as in docs/wire/delta.md. */
+/** The first bytes of a delta stream, as in docs/internals/wire/delta.md. */
 export const MAGIC: Uint8Array = new TextEncoder().encode('DWCPdelt')
 /** The versions of the format. Streams of version 2 may have segments of pages besides blocks. */
 export const VERSIONS = { blocks: 1, pages: 2 } as const

@@ -65,7 +65,7 @@ export async function decodeObject(frame: Uint8Array, options: ObjectDecodeOptio
   return object
 }
 
-/** The version of the format that docs/wire/dictionaries.md describes. */
+/** The version of the format that docs/internals/wire/dictionaries.md describes. */
 const VERSION = 1
 const METHODS = { raw: 0, lz4: 1, zstd: 2, dictionary: 3 } as const
 const VERSION_SHIFT = 4

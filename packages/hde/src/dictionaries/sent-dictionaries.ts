@@ -4,7 +4,7 @@ import type { FrameReader } from '../delta/frame-reader.js'
 import { packObject, unpackObject } from './objects.js'
 import type { DictionaryStore } from './store-types.js'
 
-/** The first bytes of a frame with a dictionary, as in docs/wire/dictionaries.md. */
+/** The first bytes of a frame with a dictionary, as in docs/internals/wire/dictionaries.md. */
 export const DICTIONARY_MAGIC: Uint8Array = new TextEncoder().encode('DWCPdict')
 
 /** The dictionary that a kind has now. An object is encoded with it to the end, even if training brings a new one meanwhile. */

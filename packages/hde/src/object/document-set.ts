@@ -15,7 +15,7 @@ export interface DocumentSet {
   readonly former?: readonly (JsonValue | undefined)[]
 }
 
-/** The first bytes of a stream of documents, as in docs/wire/objects.md. */
+/** The first bytes of a stream of documents, as in docs/internals/wire/objects.md. */
 export const DOCUMENTS_MAGIC: Uint8Array = new TextEncoder().encode('DWCPdocs')
 const VERSION = 1
 const KINDS = { head: 1, batch: 2, end: 3 } as const

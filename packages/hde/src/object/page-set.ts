@@ -142,7 +142,7 @@ function endPage(lengthBytes: number, pageBytes: number): number {
   return Math.min(2 ** 32, Math.ceil(lengthBytes / pageBytes))
 }
 
-/** The first bytes of a stream of pages, as in docs/wire/objects.md. */
+/** The first bytes of a stream of pages, as in docs/internals/wire/objects.md. */
 export const PAGES_MAGIC: Uint8Array = new TextEncoder().encode('DWCPpage')
 /** The most bytes that a run of pages takes in a head. */
 const RUN_BYTES = 10

@@ -4,7 +4,7 @@ import { corrupt, limitExceeded, unsupportedVersion } from '../errors.js'
 import type { Kernels } from '../kernels.js'
 import { readerOf } from '../reader-of.js'
 
-/** The version of the frame format that docs/wire/hde.md describes. */
+/** The version of the frame format that docs/internals/wire/hde.md describes. */
 const FRAME_VERSION = 1
 export const HASH_BYTES = 16
 

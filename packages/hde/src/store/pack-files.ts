@@ -38,7 +38,7 @@ const SPARE_BYTES = 16 << 10
 /** The size of the write buffer. No chunk is longer. */
 const WRITE_BYTES = 1 << 20
 
-/** Keeps chunks in the pack files of a directory, as docs/wire/chunks.md describes. */
+/** Keeps chunks in the pack files of a directory, as docs/internals/wire/chunks.md describes. */
 export class PackFiles implements ChunkStorage<PackPlace> {
   readonly #directory: string
   readonly #files: StoreFiles

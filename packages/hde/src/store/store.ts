@@ -35,7 +35,7 @@ export interface StoreStats {
 
 /**
  * Keeps objects under their digests, within a limit of bytes. Objects share equal chunks. The object of least value is evicted first;
- * `docs/wire/chunks.md` has the formula. `createMemoryStore` and `openDiskStore` create stores.
+ * `docs/internals/wire/chunks.md` has the formula. `createMemoryStore` and `openDiskStore` create stores.
  *
  * @public
  */

@@ -14,7 +14,7 @@ interface Given {
   readonly dataBytes?: number
 }
 
-/** Writes a delta as docs/wire/v1-hde.md describes it. `count` may be wrong. */
+/** Writes a delta as docs/internals/wire/v1-hde.md describes it. `count` may be wrong. */
 function written(operations: readonly Given[], { id = 'w_memory', count = operations.length, after = 0 } = {}): Uint8Array {
   const head = Buffer.alloc(5)
   head.writeUInt32BE(count, 1)

@@ -4,7 +4,7 @@ import { HASH_BYTES } from '../../src/state/frame.ts'
 import { countChanged, OUTCOMES } from '../../src/state/pages-frame.ts'
 import { bytesPart, measureOf, numberPart, type Part } from './parts.ts'
 
-/** Splits a frame of the kind `pages` (docs/wire/hde.md) into its parts, down to the streams of its page delta. */
+/** Splits a frame of the kind `pages` (docs/internals/wire/hde.md) into its parts, down to the streams of its page delta. */
 export function pagesFrameParts(frame: Uint8Array): Part[] {
   const reader = readerOf(frame.subarray(0, -HASH_BYTES))
   const parts: Part[] = [bytesPart(reader.take(2))]
@@ -50,7 +50,7 @@ export function pageDeltaParts(delta: Uint8Array): Part[] {
   return parts
 }
 
-/** Splits a delta stream (docs/wire/delta.md). The decoded length of a raw part follows the mutations of that part. */
+/** Splits a delta stream (docs/internals/wire/delta.md). The decoded length of a raw part follows the mutations of that part. */
 export function deltaStreamParts(stream: Uint8Array): Part[] {
   const reader = readerOf(stream)
   const parts: Part[] = [bytesPart(reader.take(8))]
@@ -74,7 +74,7 @@ export function deltaStreamParts(stream: Uint8Array): Part[] {
   return parts
 }
 
-/** Splits a batch of documents (docs/wire/documents.md). */
+/** Splits a batch of documents (docs/internals/wire/documents.md). */
 export function documentParts(batch: Uint8Array): Part[] {
   const reader = readerOf(batch)
   const head = reader.take(2)
@@ -91,7 +91,7 @@ export function documentParts(batch: Uint8Array): Part[] {
   return [bytesPart(head), numberPart(count), measureOf(columns), length, ...described, formers, columns, payload, check]
 }
 
-/** Splits a question about chunks (docs/wire/chunks.md). */
+/** Splits a question about chunks (docs/internals/wire/chunks.md). */
 export function questionParts(question: Uint8Array): Part[] {
   const reader = readerOf(question)
   const head = reader.take(2)
@@ -138,7 +138,7 @@ export function chunkStreamParts(stream: Uint8Array): Part[] {
   return parts
 }
 
-/** Splits a frame of one small object (docs/wire/dictionaries.md). */
+/** Splits a frame of one small object (docs/internals/wire/dictionaries.md). */
 export function objectFrameParts(frame: Uint8Array): Part[] {
   const method = (frame[0] ?? 0) & 15
   const body = method === 3 ? 9 : 1
@@ -150,14 +150,14 @@ export function objectFrameParts(frame: Uint8Array): Part[] {
   ]
 }
 
-/** Splits a dictionary and the object after it (docs/wire/dictionaries.md). */
+/** Splits a dictionary and the object after it (docs/internals/wire/dictionaries.md). */
 export function dictionaryAheadParts(stream: Uint8Array): Part[] {
   const reader = readerOf(stream)
   const magic = bytesPart(reader.take(8))
   return [magic, { kind: 'sized', parts: objectFrameParts(reader.take(reader.varint())) }, ...objectFrameParts(reader.rest())]
 }
 
-/** Splits a stream of pages (docs/wire/objects.md). */
+/** Splits a stream of pages (docs/internals/wire/objects.md). */
 export function pageStreamParts(stream: Uint8Array): Part[] {
   const reader = readerOf(stream)
   const magic = bytesPart(reader.take(8))
@@ -168,7 +168,7 @@ export function pageStreamParts(stream: Uint8Array): Part[] {
   return [magic, { kind: 'sized', parts: [...front, ...numbers] }, ...deltaStreamParts(reader.rest())]
 }
 
-/** Splits a stream of documents (docs/wire/objects.md). */
+/** Splits a stream of documents (docs/internals/wire/objects.md). */
 export function documentStreamParts(stream: Uint8Array): Part[] {
   const reader = readerOf(stream)
   const parts: Part[] = [bytesPart(reader.take(8))]

@@ -110,7 +110,7 @@ const checkWeights: Check = (name, weights) => {
 const states = new WeakMap<Fleet, FleetState>()
 
 /**
- * Creates a placer, which chooses the nodes on which workloads run and explains its choices. See docs/decisions/011-placement.md.
+ * Creates a placer, which chooses the nodes on which workloads run and explains its choices. See docs/internals/decisions/011-placement.md.
  *
  * @example
  * ```ts

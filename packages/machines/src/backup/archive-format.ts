@@ -1,4 +1,4 @@
-// The archive of a machine, as a backup keeps it. docs/wire/backup.md describes the bytes.
+// The archive of a machine, as a backup keeps it. docs/internals/wire/backup.md describes the bytes.
 import { withoutUndefined } from '@dwcp/base'
 import { PAGE_BYTES, PIPED_PAGES } from '@dwcp/base/moves'
 import type { ArchiveBytes, ArchiveReport, DurableSettings, RunSender, Snapshot, StoredBytes } from '@dwcp/interface'

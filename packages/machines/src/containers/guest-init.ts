@@ -1,4 +1,4 @@
-// What runs in the guest of an image. docs/wire/machines.md describes the disk that it finds.
+// What runs in the guest of an image. docs/internals/wire/machines.md describes the disk that it finds.
 
 import { INSIDE } from '../qemu/exec/enter-image.js'
 import { KEEP_TIME } from './guest-clock.js'

@@ -1,4 +1,4 @@
-// The card of a guest on a bridge (docs/wire/bridges.md). QEMU holds its tap device, which it gets from qemu-bridge-helper.
+// The card of a guest on a bridge (docs/internals/wire/bridges.md). QEMU holds its tap device, which it gets from qemu-bridge-helper.
 import { hash } from 'node:crypto'
 import { readdirSync, readlinkSync } from 'node:fs'
 

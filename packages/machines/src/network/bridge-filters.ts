@@ -1,4 +1,4 @@
-// The filters through which a node gets and gives the frames of a durable guest on a bridge (docs/wire/bridges.md).
+// The filters through which a node gets and gives the frames of a durable guest on a bridge (docs/internals/wire/bridges.md).
 import { close, writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { borrowDescriptor } from '@dwcp/native-rdma/internal/pipe'

@@ -1,4 +1,4 @@
-// The messages by which nodes exchange frames (docs/wire/frames.md).
+// The messages by which nodes exchange frames (docs/internals/wire/frames.md).
 import { isUint8Array } from 'node:util/types'
 import { decodeBounded, type GuestNetworkSite, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface/internal'
 import { decode, encode } from '@msgpack/msgpack'

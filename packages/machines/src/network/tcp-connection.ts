@@ -1,7 +1,7 @@
 // The node's end of a guest's TCP connection: RFC 9293 with window scaling (RFC 7323), the timer of RFC 6298, and NewReno (RFC 6582).
 // Positions count the bytes of one direction from its SYN, which is 0, so they never wrap.
 //
-// Its only peer is a guest, and docs/wire/frames.md says why it exists. It leaves out:
+// Its only peer is a guest, and docs/internals/wire/frames.md says why it exists. It leaves out:
 // - selective acknowledgements and timestamps, so it repairs one lost segment in each round trip;
 // - urgent data and explicit congestion notification, whose flags it ignores;
 // - simultaneous open: in SYN-SENT, a SYN without an acknowledgement is dropped;

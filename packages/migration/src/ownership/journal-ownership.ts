@@ -43,7 +43,7 @@ export interface JournalOwnershipOptions {
  * A transfer is committed by one record in the *target's* journal. Before the source asks for it, its own journal says `offered`: from
  * then on it must not run the workload until the target's journal says either `held`, or that this attempt is refused for good. A
  * source that gets no answer inquires, and an inquiry refuses what was not accepted. So there is an answer whatever messages are lost,
- * and while the target does not reply, the workload runs nowhere. The proof is in docs/reference/ownership.md.
+ * and while the target does not reply, the workload runs nowhere. The proof is in docs/internals/ownership.md.
  */
 export function createJournalOwnership(
   self: NodeId,

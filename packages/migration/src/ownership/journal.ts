@@ -19,7 +19,7 @@ import { type OwnershipRecord, parseRecord } from './ownership-record.js'
 
 /**
  * The ownership records of this node, on disk. The last record of a workload is its state. A record is durable (`fdatasync`) when
- * `write` resolves. The format is described in docs/wire/journal.md.
+ * `write` resolves. The format is described in docs/internals/wire/journal.md.
  */
 export interface Journal extends AsyncDisposable {
   get(workload: WorkloadId): OwnershipRecord | undefined

@@ -1,4 +1,4 @@
-// The heartbeats of all workloads between two nodes, as one message: docs/wire/keepers.md.
+// The heartbeats of all workloads between two nodes, as one message: docs/internals/wire/keepers.md.
 import { randomInt } from 'node:crypto'
 import type { MessageTransport, NodeId } from '@dwcp/interface'
 import { BEATS_MAX, type Beat, LISTS_MAX, type LinkId, type Pulse, post, postPulse, type Side } from './messages.js'

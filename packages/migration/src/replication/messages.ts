@@ -1,4 +1,4 @@
-// The messages between the owner of a durable workload and its replicas: docs/wire/keepers.md.
+// The messages between the owner of a durable workload and its replicas: docs/internals/wire/keepers.md.
 
 import { ByteReader, ByteWriter, TIMER_MS_MAX } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'

@@ -16,7 +16,7 @@ namespace {
 using namespace fabric;
 using namespace std::chrono_literals;
 
-// The kinds of notes (docs/wire/carriers.md).
+// The kinds of notes (docs/internals/wire/carriers.md).
 constexpr uint64_t kDelivered = 1;
 constexpr uint64_t kConsumed = 2;
 constexpr uint64_t kShut = 3;

@@ -10,7 +10,7 @@
 
 namespace dwcp {
 
-// The memory into which the peer writes (docs/wire/carriers.md). The peer can change all of it at any time, so each counter is read once
+// The memory into which the peer writes (docs/internals/wire/carriers.md). The peer can change all of it at any time, so each counter is read once
 // and checked, and bytes are copied out before anybody looks at them.
 struct Inbox {
   static constexpr size_t kRingBytes = 2 << 20;

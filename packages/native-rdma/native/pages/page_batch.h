@@ -9,10 +9,10 @@
 
 namespace dwcp {
 
-// How a page is sent. docs/wire/hde.md defines the numbers.
+// How a page is sent. docs/internals/wire/hde.md defines the numbers.
 enum class PageOutcome : uint8_t { kZero = 0, kUnchanged = 1, kDuplicate = 2, kDelta = 3, kFull = 4 };
 
-// How changed pages are packed. docs/wire/hde.md defines the numbers.
+// How changed pages are packed. docs/internals/wire/hde.md defines the numbers.
 enum class PackMethod : uint32_t { kRaw = 0, kLz4 = 1, kZstd = 2, kPageDelta = 3 };
 
 struct TakeOptions {

@@ -13,7 +13,7 @@ namespace dwcp {
 const std::string& PageDeltaProblem();
 
 // Describes `new_pages` by `old_pages`. These are the old content of each new page, in order, and then any further pages that the decoder
-// has too. docs/wire/hde.md has the format. `page_bytes` is a multiple of 64.
+// has too. docs/internals/wire/hde.md has the format. `page_bytes` is a multiple of 64.
 Outcome EncodePageDelta(Pages new_pages, Pages old_pages, size_t page_bytes, int level);
 
 // Decodes the new content of the first `count` of some old pages, one page at a time, so that each is written only once. The old pages and

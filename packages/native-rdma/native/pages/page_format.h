@@ -5,7 +5,7 @@
 
 #include "../system/words.h"
 
-// The parts of a page delta that encoder and decoder share: docs/wire/hde.md § page delta.
+// The parts of a page delta that encoder and decoder share: docs/internals/wire/hde.md § page delta.
 namespace dwcp {
 
 // Pages of one length, which may lie anywhere in memory.

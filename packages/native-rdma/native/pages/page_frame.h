@@ -12,7 +12,7 @@
 
 namespace dwcp {
 
-// What a frame says about pages (docs/wire/hde.md § pages). All numbers come from a peer. The caller must have checked that page numbers
+// What a frame says about pages (docs/internals/wire/hde.md § pages). All numbers come from a peer. The caller must have checked that page numbers
 // are ascending and within the region, and that there are as many references and sources as the outcomes ask for.
 struct PageFrame {
   size_t region;

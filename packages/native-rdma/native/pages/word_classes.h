@@ -5,7 +5,7 @@
 #include "../system/words.h"
 
 // Changed words are sorted into classes by how many bytes they need. Small numbers, pointers and text are unlike each other, and each
-// compresses best among its own kind. docs/wire/hde.md § page delta has the format.
+// compresses best among its own kind. docs/internals/wire/hde.md § page delta has the format.
 namespace dwcp {
 
 constexpr size_t kWordClasses = 7;

@@ -29,7 +29,7 @@ class ShrinkingBaseline {
   std::shared_mutex mutex_;
 };
 
-// One TCP connection of a pipe, with the frames of docs/wire/pipe.md. One thread at a time may use it.
+// One TCP connection of a pipe, with the frames of docs/internals/wire/pipe.md. One thread at a time may use it.
 class Lane {
  public:
   // Either both seals are given, and frames are encrypted, or neither. Without `may_pack`, which suits a lane within one

@@ -3,7 +3,7 @@
 #include "batch.h"
 
 // Pages that the target of a move has found on its own disks. It tells the source their names, and the source leaves out each page that has
-// its name. A name comes from BLAKE3 and a secret key, so a guest cannot make one page stand for another: docs/wire/lacking.md.
+// its name. A name comes from BLAKE3 and a secret key, so a guest cannot make one page stand for another: docs/internals/wire/lacking.md.
 namespace dwcp {
 
 // The target's end. It reads each page from its offset in a file, and gives names in the place of hashes. What cannot be read is zeros.

@@ -4,7 +4,7 @@
 
 #include "named_pages.h"
 
-// The ends of a pipe at QEMU's migration stream, which docs/wire/machines.md describes. They know only its sections of memory.
+// The ends of a pipe at QEMU's migration stream, which docs/internals/wire/machines.md describes. They know only its sections of memory.
 namespace dwcp {
 
 // A block of memory. The numbers of the pages run on from block to block.

@@ -65,7 +65,7 @@ struct LinkNews {
   int system_error = 0;
 };
 
-// One connection that carries frames (docs/wire/amst.md). Only one thread at a time may call OnReady and Wants.
+// One connection that carries frames (docs/internals/wire/amst.md). Only one thread at a time may call OnReady and Wants.
 // The other functions may be called from another thread.
 class StreamLink {
  public:

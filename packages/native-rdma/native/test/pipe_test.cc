@@ -231,7 +231,7 @@ void WriteIntoProcess() {
   CHECK(Pipe().Copy(late, sink.get(), 1, kRunMs).fault == Fault::kUnavailable && memory == expected);
 }
 
-// A frame as docs/wire/pipe.md describes it. The test writes its own, so that it can repair their checks after a mutation.
+// A frame as docs/internals/wire/pipe.md describes it. The test writes its own, so that it can repair their checks after a mutation.
 struct Frame {
   struct {
     uint32_t sequence;

@@ -1,4 +1,4 @@
-/** The constants that the encoder and the decoder of page deltas share. The format is in docs/wire/hde.md § page delta. */
+/** The constants that the encoder and the decoder of page deltas share. The format is in docs/internals/wire/hde.md § page delta. */
 
 /** The kinds of pages, stored in two bits each. */
 export const PAGE_KINDS = { same: 0, words: 1, whole: 2, zero: 3 } as const

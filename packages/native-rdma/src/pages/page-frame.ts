@@ -2,10 +2,10 @@ import { isUint8Array } from 'node:util/types'
 import { checkBorrowable } from '../addon/check-arguments.js'
 import type { LentMemory, PageFrame } from './page-image-types.js'
 
-/** How a page is described in a frame, numbered as in docs/wire/hde.md. */
+/** How a page is described in a frame, numbered as in docs/internals/wire/hde.md. */
 export const PAGE_OUTCOMES = { zero: 0, unchanged: 1, duplicate: 2, delta: 3, full: 4 } as const
 
-/** How the changed pages of a frame are packed, numbered as in docs/wire/hde.md. */
+/** How the changed pages of a frame are packed, numbered as in docs/internals/wire/hde.md. */
 export const PACK_METHODS = { raw: 0, lz4: 1, zstd: 2, pageDelta: 3 } as const
 
 /** Throws if the pages of this frame would be written past the end of the memory. */

@@ -82,7 +82,7 @@ export interface TakenPages {
   readonly references: Uint32Array
   /** The XXH3-128 of each page that was taken. */
   readonly hashes: Uint8Array
-  /** The outcome of each page that was taken, numbered as in docs/wire/hde.md. */
+  /** The outcome of each page that was taken, numbered as in docs/internals/wire/hde.md. */
   readonly outcomes: Uint8Array
 }
 
@@ -96,7 +96,7 @@ export interface SampledPages {
 
 /** Options of {@link PageBatch.pack}. @public */
 export interface PackOptions {
-  /** The method, numbered as in docs/wire/hde.md: 0 raw, 1 LZ4, 2 zstd, 3 page delta. */
+  /** The method, numbered as in docs/internals/wire/hde.md: 0 raw, 1 LZ4, 2 zstd, 3 page delta. */
   readonly method: number
   /** The level of zstd. */
   readonly level: number
@@ -132,7 +132,7 @@ export interface PageBatch {
 }
 
 /**
- * A received frame of pages with its decoded head. All numbers are those of docs/wire/hde.md. The caller has checked that the pages are
+ * A received frame of pages with its decoded head. All numbers are those of docs/internals/wire/hde.md. The caller has checked that the pages are
  * ascending and within the region, and that there are as many references and sources as the frame says. @public
  */
 export interface PageFrame {

@@ -3,7 +3,7 @@ import { WORD_BYTES } from './page-format.js'
 
 /**
  * Groups the changed words of page deltas by how many bytes they need: the JavaScript counterpart of native/pages/word_classes.h. The
- * format is in docs/wire/hde.md § page delta.
+ * format is in docs/internals/wire/hde.md § page delta.
  */
 
 /** The number of low bytes that are sent for a word of each class. The higher ones are zero. */

@@ -1,4 +1,4 @@
-// Pages that a pipe does not carry, because the receiver can read them from its own disks: docs/wire/lacking.md.
+// Pages that a pipe does not carry, because the receiver can read them from its own disks: docs/internals/wire/lacking.md.
 import { isFloat64Array } from 'node:util/types'
 import { checkBytes } from '@dwcp/base'
 import type { PageSink, PageSource } from '@dwcp/interface'

@@ -1,4 +1,4 @@
-// Pages that the target of a move finds on its own disks, and that its source then leaves out: docs/wire/lacking.md.
+// Pages that the target of a move finds on its own disks, and that its source then leaves out: docs/internals/wire/lacking.md.
 import { isFloat64Array, isUint32Array } from 'node:util/types'
 import { checkBytes } from '@dwcp/base'
 import type { PageSource } from '@dwcp/interface'

@@ -2,7 +2,7 @@ import { checkBytes, checkObject } from '@dwcp/base'
 import { checkInteger } from '../addon/check-arguments.js'
 import type { Hash } from '../hash/hash-contract.js'
 
-/** A frame to send. The protocol above defines what the fields mean (docs/wire/amst.md). @public */
+/** A frame to send. The protocol above defines what the fields mean (docs/internals/wire/amst.md). @public */
 export interface StreamFrame {
   /** An integer from 0 to 255. */
   readonly type: number

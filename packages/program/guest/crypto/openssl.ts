@@ -1,4 +1,4 @@
-// Asks the node's OpenSSL. docs/wire/programs.md has the requests, and the node logs each result as an input of the program.
+// Asks the node's OpenSSL. docs/internals/wire/programs.md has the requests, and the node logs each result as an input of the program.
 import { toBase64, utf8 } from '../bytes.js'
 import { CRYPTO, host } from '../host.js'
 import { type Hash, refuse } from './arguments.js'

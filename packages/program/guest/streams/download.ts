@@ -1,5 +1,5 @@
 // The body of a `fetch` while it arrives. Each piece is the result of an effect, so it is logged and taken once like any other.
-// The connection lives only in the node that has made it. docs/wire/streams.md has the messages.
+// The connection lives only in the node that has made it. docs/internals/wire/streams.md has the messages.
 import { DOWNLOAD_FUNCTION, MAX_MESSAGE_BYTES } from '@dwcp/interface/internal'
 import { writeValue } from '../../src/messages/values.js'
 import { joinBytes, utf8 } from '../bytes.js'

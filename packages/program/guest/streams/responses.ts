@@ -1,5 +1,5 @@
 // Sends the response of `fetch(request)`, whole or in pieces. Each piece is the answer to a request, so it leaves only when it is durable,
-// and a stream goes on after a move or a crash. docs/wire/streams.md has the messages.
+// and a stream goes on after a move or a crash. docs/internals/wire/streams.md has the messages.
 import { BODY_POLL_MS, MAX_MESSAGE_BYTES, MAX_PIECE_BYTES, MAX_STREAM_BYTES, STREAM_TIMEOUT_MS } from '@dwcp/interface/internal'
 import { joinBytes } from '../bytes.js'
 import { afterAnswer, answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from '../calls.js'

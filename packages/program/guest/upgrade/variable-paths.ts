@@ -2,7 +2,7 @@
 import { host, type ModuleVariable, PRIVATE_KEYS } from '../host.js'
 import { classes, type Fields } from '../objects.js'
 
-/** docs/wire/programs.md says what each means. */
+/** docs/internals/wire/programs.md says what each means. */
 type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'define' | 'lock' | 'hidden'
 
 /** As the node tells it. The root is an index of {@link moduleVariables}, -1 for the default export, or the name of any other variable. */

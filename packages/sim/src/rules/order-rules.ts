@@ -1,4 +1,4 @@
-// Holds orders to the tables of docs/reference/ownership.md. Any order may be delayed, so those that nobody has sent are tried too.
+// Holds orders to the tables of docs/internals/ownership.md. Any order may be delayed, so those that nobody has sent are tried too.
 
 export interface OwnershipRecord {
   readonly workload: string

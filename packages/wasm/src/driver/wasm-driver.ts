@@ -21,7 +21,7 @@ import { WorkerThread } from './worker-thread.js'
 export interface WasmRunOptions {
   /** The name of the workload, the same on every node. */
   readonly id: string
-  /** The WebAssembly binary, which follows docs/reference/wasm-abi.md. It is copied. */
+  /** The WebAssembly binary, which follows docs/internals/wasm-abi.md. It is copied. */
   readonly module: Uint8Array
   /** The seed of the program's `random()`: a safe integer of at least 0. @defaultValue 48 random bits */
   readonly seed?: number

@@ -1,5 +1,5 @@
 // A call that a class makes has a body: the time at which its chain of calls began, in digits. An upgrade holds only new chains back,
-// since the work that it waits for may need the others. docs/wire/requests.md has the rules.
+// since the work that it waits for may need the others. docs/internals/wire/requests.md has the rules.
 import { CLASS_REQUEST } from '@dwcp/interface'
 
 const CALL_LETTERS = CLASS_REQUEST.jsonCall + CLASS_REQUEST.plainCall + CLASS_REQUEST.typedCall

@@ -1,4 +1,4 @@
-// What a node reads from a module without loading it, above all from one that was built from a class (docs/reference/wasm-abi.md).
+// What a node reads from a module without loading it, above all from one that was built from a class (docs/internals/wasm-abi.md).
 
 import { ByteWriter, checkBytes, checkString } from '@dwcp/base'
 import { type ClassMigration, nodeRequestHead } from '@dwcp/interface/internal'

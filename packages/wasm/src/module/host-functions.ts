@@ -1,4 +1,4 @@
-// The functions that a module may import, with their signatures (docs/reference/wasm-abi.md).
+// The functions that a module may import, with their signatures (docs/internals/wasm-abi.md).
 
 /** A module with this export sets its timers by `now`, so its time of day may go back. */
 export const STEADY_EXPORT = 'steadyTimers'

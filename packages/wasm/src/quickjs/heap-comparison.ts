@@ -4,7 +4,7 @@ import { ATTRIBUTE, CLASS, type EngineHeap, OBJECT, TAG, VALUE_BYTES } from './e
 import { redefinedKeys } from './redefined-keys.js'
 import type { Root, UserCode } from './user-code.js'
 
-/** docs/wire/programs.md says what each means. */
+/** docs/internals/wire/programs.md says what each means. */
 type How = 'set' | 'add' | 'delete' | 'fill' | 'cached' | 'define' | 'lock' | 'hidden'
 type Path = readonly [root: Root['id'], ...keys: string[]]
 export type Change = readonly [How, ...Path]

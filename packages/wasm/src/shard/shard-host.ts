@@ -2,7 +2,7 @@ import type { EngineMemory, Imports } from '../module/engine-types.js'
 import { WASI_MODULE } from '../module/host-functions.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
 
-/** What a shard has of the world: the imports of docs/reference/wasm-abi.md, with bytes in the place of pointers. */
+/** What a shard has of the world: the imports of docs/internals/wasm-abi.md, with bytes in the place of pointers. */
 export interface ShardHost {
   now(): number
   /** How far `now` is ahead of the time of day. */

@@ -60,7 +60,7 @@ export function instantiateShard(
 }
 
 /**
- * Runs a class that sleeps in the calling thread, for a host that offers the imports of docs/reference/wasm-abi.md. `upgrade` gives it
+ * Runs a class that sleeps in the calling thread, for a host that offers the imports of docs/internals/wasm-abi.md. `upgrade` gives it
  * another build, and throws if the main object cannot be carried.
  *
  * @public

@@ -1,4 +1,4 @@
-// All that a shard of sleeping objects has. docs/wire/sleepers.md lists its tables. A replay must arrive at the same bytes, so whatever
+// All that a shard of sleeping objects has. docs/internals/wire/sleepers.md lists its tables. A replay must arrive at the same bytes, so whatever
 // decides them is a part of the format.
 import type { LaterRules } from './later-rules.js'
 import type { PagedMemory } from './paged-memory.js'

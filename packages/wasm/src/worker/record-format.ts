@@ -5,7 +5,7 @@ import type { RequestName, SliceInput } from './slice-input.js'
 /** `ticks` is how far the clock has advanced since the slice before. */
 export type RecordedInput = Pick<SliceInput, 'budget' | 'cryptoResults' | 'requests'> & { readonly ticks: number }
 
-/** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */
+/** A record in the log of a durable workload. docs/internals/wire/durable.md describes each byte. */
 export type RecordContent =
   | { readonly kind: 'slices'; readonly inputs: readonly RecordedInput[]; readonly check: Uint8Array; readonly hasLaterRules?: true }
   | { readonly kind: 'announced'; readonly input: RecordedInput }

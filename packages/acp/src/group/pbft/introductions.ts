@@ -59,7 +59,7 @@ interface IntroductionsEnvironment extends Pick<Card, 'operators' | 'snapshotEnt
   readonly retryMs: number
 }
 
-/** What members tell each other outside any epoch (docs/wire/pbft.md). Software without PBFT does not listen on this channel. */
+/** What members tell each other outside any epoch (docs/internals/wire/pbft.md). Software without PBFT does not listen on this channel. */
 export class Introductions implements Disposable {
   readonly #environment: IntroductionsEnvironment
   readonly #channel: string

@@ -1,4 +1,4 @@
-// What members remember of each other's disks, and tell each other. docs/wire/acp.md has the format.
+// What members remember of each other's disks, and tell each other. docs/internals/wire/acp.md has the format.
 import { type ByteReader, ByteWriter } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { Wal } from '../../wal/wal.js'

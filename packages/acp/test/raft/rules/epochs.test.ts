@@ -1,4 +1,4 @@
-// How an epoch ends, and the next begins (docs/reference/consensus.md, "Epochs").
+// How an epoch ends, and the next begins (docs/internals/consensus.md, "Epochs").
 import { expect, test } from 'vitest'
 import { stateOf } from '../../../src/raft/configuration.ts'
 import { Raft } from '../../../src/raft/raft.ts'

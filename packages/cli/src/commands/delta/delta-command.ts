@@ -3,7 +3,7 @@ import type { DecodeFlags, EncodeFlags } from './delta.js'
 
 const LEVELS = ['fast', 'balanced', 'small'] as const
 
-const FORMAT = 'The format is described byte by byte in docs/wire/delta.md.'
+const FORMAT = 'The format is described byte by byte in docs/internals/wire/delta.md.'
 
 export function addDeltaCommand(program: Command): void {
   const delta = program

@@ -7,7 +7,7 @@ export function addForecastCommand(program: Command): void {
     .command('forecast')
     .summary('measure how well the rates of links can be predicted')
     .description(
-      'Predicts each recorded rate from the earlier ones, and prints the accuracy beside that of simple rules. FILE is a CSV table with the columns trace,time_s,mbps[,rtt_ms,retx,cwnd_kb]. All figures are in percent: docs/decisions/010-forecasts.md.',
+      'Predicts each recorded rate from the earlier ones, and prints the accuracy beside that of simple rules. FILE is a CSV table with the columns trace,time_s,mbps[,rtt_ms,retx,cwnd_kb]. All figures are in percent: docs/internals/decisions/010-forecasts.md.',
     )
     .argument('<file>', 'the traces; - reads the standard input')
     .option(

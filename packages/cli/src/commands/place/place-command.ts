@@ -9,7 +9,7 @@ export function addPlaceCommand(program: Command): void {
     .command('place')
     .summary('simulate how well a cluster would be used')
     .description(
-      'Places recorded tasks on recorded nodes. It prints the share of GPUs and CPUs that was allocated, the reasons why tasks found no place, and the time for a decision. Tasks arrive in a random order, and repeatedly, until they request more GPUs than the ratio allows. The table of nodes has the columns sn,cpu_milli,memory_mib,gpu,model; that of tasks name,cpu_milli,memory_mib,num_gpu,gpu_milli[,gpu_spec,creation_time,deletion_time]: docs/decisions/011-placement.md.',
+      'Places recorded tasks on recorded nodes. It prints the share of GPUs and CPUs that was allocated, the reasons why tasks found no place, and the time for a decision. Tasks arrive in a random order, and repeatedly, until they request more GPUs than the ratio allows. The table of nodes has the columns sn,cpu_milli,memory_mib,gpu,model; that of tasks name,cpu_milli,memory_mib,num_gpu,gpu_milli[,gpu_spec,creation_time,deletion_time]: docs/internals/decisions/011-placement.md.',
     )
     .requiredOption('--nodes <file>', 'a CSV file with the nodes')
     .requiredOption('--tasks <file>', 'a CSV file with the tasks')

@@ -1,4 +1,4 @@
-// The connections of a program's `fetch` whose bodies are still arriving. docs/wire/streams.md has the messages.
+// The connections of a program's `fetch` whose bodies are still arriving. docs/internals/wire/streams.md has the messages.
 import { randomUUID } from 'node:crypto'
 import timers from 'node:timers/promises'
 import { asError, messageOf, Notifier, onAbort, readStreamLimited, TIMER_MS_MAX } from '@dwcp/base'

@@ -1,4 +1,4 @@
-// Reads the response of a class in pieces. docs/wire/streams.md has the messages.
+// Reads the response of a class in pieces. docs/internals/wire/streams.md has the messages.
 import { LinkedAbort, onAbort, sleep } from '@dwcp/base'
 import { BODY_POLL_MS, type Clock, isDwcpError } from '@dwcp/interface/internal'
 import { decodeHttpResponse, decodePiece, encodeBodyRead, streamLengthOf, streamOf } from '@dwcp/program/internal/wire'

@@ -1,5 +1,5 @@
 // What the source of a machine tells its target beside the pages. Each message travels as one opaque chunk. This is the only file that
-// knows their bytes: docs/wire/machines.md and docs/wire/lacking.md.
+// knows their bytes: docs/internals/wire/machines.md and docs/internals/wire/lacking.md.
 import { randomUUID } from 'node:crypto'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { StateChunk } from '@dwcp/interface'

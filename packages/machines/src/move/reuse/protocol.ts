@@ -1,4 +1,4 @@
-// What both sides of a move use to leave out what the target has: docs/wire/lacking.md.
+// What both sides of a move use to leave out what the target has: docs/internals/wire/lacking.md.
 
 import { REPLICA_EXTENSION } from '@dwcp/base/moves'
 import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes } from '@dwcp/interface'

@@ -1,5 +1,5 @@
 // What the target of a machine replies to the messages of its source. Replies come in the order of those messages, so they have no tag.
-// This is the only file that knows their bytes: docs/wire/lacking.md.
+// This is the only file that knows their bytes: docs/internals/wire/lacking.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
 import { bytesOf, numbersOf } from './protocol.js'

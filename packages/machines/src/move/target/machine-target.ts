@@ -44,7 +44,7 @@ import { type ArrivalPlan, chooseArrival } from './choose-arrival.js'
 import { DiskImport } from './disk-import.js'
 
 /**
- * How far an arrival has come. docs/wire/machines.md has a diagram of the exchange.
+ * How far an arrival has come. docs/internals/wire/machines.md has a diagram of the exchange.
  * - `new`, `preparing`: no QEMU waits for the machine yet.
  * - `prepared`: a QEMU waits for the machine, and no chunk has come.
  * - `disks`: the opening has named the state that the disks here have, and their first pass arrives.

@@ -1,4 +1,4 @@
-// QEMU's migration stream with one channel, as docs/wire/machines.md describes it. All numbers are big-endian.
+// QEMU's migration stream with one channel, as docs/internals/wire/machines.md describes it. All numbers are big-endian.
 import { DwcpError, type Region, type StateChunk } from '@dwcp/interface'
 import type { QemuLayout } from '@dwcp/native-rdma/internal/pipe'
 

@@ -55,7 +55,7 @@ const recordingHints = (pipe: PeerPipe, hints: Hints): PeerPipe => ({
   },
 })
 
-/** The stream with which a replica catches up: docs/wire/durable-machines.md. */
+/** The stream with which a replica catches up: docs/internals/wire/durable-machines.md. */
 async function* catchUp(parts: SentParts & Pick<MissingParts, 'pipe'>): AsyncGenerator<Uint8Array> {
   const { files, qemu, record, signal, token } = parts
   const disks = await readDisks(qemu.qmp, record.definition)

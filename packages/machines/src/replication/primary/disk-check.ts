@@ -30,7 +30,7 @@ const rangeUpTo = (maxBytes: number) => ({ disk: Count, offsetBytes: Count, leng
 
 /** A question about a part of one disk. */
 export type Reading = DiskRange & { readonly step: 'chunks' | 'digest' | 'bytes'; readonly disk: number }
-/** What an owner asks a replica during a comparison: docs/wire/durable-machines.md. */
+/** What an owner asks a replica during a comparison: docs/internals/wire/durable-machines.md. */
 export type CheckQuestion =
   | Reading
   | { readonly step: 'exists' }

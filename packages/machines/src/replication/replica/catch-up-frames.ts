@@ -1,4 +1,4 @@
-// How a replica reads the stream with which it catches up: docs/wire/durable-machines.md.
+// How a replica reads the stream with which it catches up: docs/internals/wire/durable-machines.md.
 
 import { Count, readFrames } from '@dwcp/base/moves'
 import * as v from 'valibot'

@@ -45,7 +45,7 @@ export interface ImageLayout {
 
 /**
  * A checkpoint is a `module` if it is whole, or else the `base` that it changes, and a `module` if that changes too; then `pages`, of which the last copy counts; then its
- * `state`. On disk it begins with `image`. docs/wire/durable.md describes each byte.
+ * `state`. On disk it begins with `image`. docs/internals/wire/durable.md describes each byte.
  */
 export type CheckpointPart =
   | { readonly kind: 'module'; readonly module: Uint8Array }

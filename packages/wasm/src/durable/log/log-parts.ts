@@ -1,4 +1,4 @@
-// What the migration of a durable workload sends of its log, as opaque chunks. docs/wire/durable.md describes each byte.
+// What the migration of a durable workload sends of its log, as opaque chunks. docs/internals/wire/durable.md describes each byte.
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { LogPosition, LogRecord, StateChunk } from '@dwcp/interface'
 import { invalidState } from '../../errors.js'

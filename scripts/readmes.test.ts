@@ -15,8 +15,8 @@ const LEFT_OUT = ['@dwcp/telemetry', '@dwcp/cli', '@dwcp/client']
 
 const blockOf = (text: string, head: string): string | undefined => new RegExp(`^\`\`\`${head}\\n([^]*?)^\`\`\``, 'm').exec(text)?.[1]
 
-function programsOf(read: (page: string) => string, folders: readonly string[]) {
-  const room = blockOf(read('docs/start.md'), 'ts save=room.ts') ?? ''
+function programsOf(read: (page: string) => string, start: string, folders: readonly string[]) {
+  const room = blockOf(read(start), 'ts save=room.ts') ?? ''
   return folders.flatMap((folder) => {
     const { name, private: isPrivate } = JSON.parse(read(`packages/${folder}/package.json`))
     const code = isPrivate || LEFT_OUT.includes(name) ? undefined : blockOf(read(`packages/${folder}/README.md`), 'ts')
@@ -26,9 +26,10 @@ function programsOf(read: (page: string) => string, folders: readonly string[]) 
 
 const todays = programsOf(
   todaysPage,
+  'docs/start/move-a-program.md',
   publishable().map(({ folder }) => folder),
 )
-const frozen = programsOf(frozenPage, frozenNames('packages')).filter((one) => !todays.some((other) => isDeepStrictEqual(one, other)))
+const frozen = programsOf(frozenPage, 'docs/start.md', frozenNames('packages')).filter((one) => !todays.some((other) => isDeepStrictEqual(one, other)))
 const programs = [...todays, ...frozen.map((one) => ({ ...one, name: `${one.name} 3.4.0` }))]
 
 function run(code: string, files: Readonly<Record<string, string>>): { readonly status: number | null; readonly said: string } {

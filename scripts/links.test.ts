@@ -52,6 +52,12 @@ test('no task takes more than ten minutes to read, at 150 words a minute', () =>
   expect(taskPages().filter((page) => (shown(page).match(/\S*\w\S*/g)?.length ?? 0) > 1500)).toEqual([])
 })
 
+test('the manual without its internals has at most 95,000 words, with its tables, samples and generated pages', () => {
+  const words = manualPages().flatMap((page) => todaysPage(page).match(/\S+/g) ?? [])
+  expect(words.length).toBeLessThanOrEqual(95_000)
+  expect(words.length).toBeGreaterThan(50_000)
+})
+
 function withoutCode(page: string): string {
   return readFileSync(join(root, page), 'utf8').replaceAll(/^```[^]*?^```$|`[^`\n]*`/gm, '')
 }

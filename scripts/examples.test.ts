@@ -24,7 +24,7 @@ test.each(examples)('%s runs to its end and exits with 0', (name) => {
 
 test('each line of code in the guide to orchestrators is from its example', () => {
   const source = readdirSync(join(directory, 'orchestrator')).map((name) => readFileSync(join(directory, 'orchestrator', name), 'utf8'))
-  const blocks = readFileSync(join(root, 'docs/guides/orchestrator.md'), 'utf8').matchAll(/^```ts.*\n([^]*?)\n```/gm)
+  const blocks = readFileSync(join(root, 'docs/operating/write-an-orchestrator.md'), 'utf8').matchAll(/^```ts.*\n([^]*?)\n```/gm)
   const lines = [...blocks].flatMap(([, code = '']) => code.split('\n'))
   expect(lines).not.toEqual([])
   expect(lines.filter((line) => !source.join().includes(line.trim()))).toEqual([])

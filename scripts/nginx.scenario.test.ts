@@ -1,5 +1,5 @@
-// The client as a company runs it: nginx with its defaults before three members, in the way of docs/reference/proxies.md, with a round
-// robin and a prefix. Each response is ended after 15 s, and tokens live for 20 s. The tests run side by side.
+// The client as a company runs it: nginx with its defaults before three members, in the way of docs/operating/run-behind-a-proxy.md, with
+// a round robin and a prefix. Each response is ended after 15 s, and tokens live for 20 s. The tests run side by side.
 import { spawn, spawnSync } from 'node:child_process'
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 import { once } from 'node:events'
@@ -103,7 +103,7 @@ function slowDriver(): HostingDriver {
 
 async function startNginx(ports: readonly number[]): Promise<void> {
   const port = await reservePort()
-  const page = readFileSync(join(import.meta.dirname, '../docs/reference/proxies.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../docs/operating/run-behind-a-proxy.md'), 'utf8')
   const sample = /```nginx\n(upstream.*?)```/s.exec(page)?.[1] ?? ''
   const site = sample.replace(/:(8000|748(\d))/g, (_, __, member) => `:${member ? ports[member - 1] : port}`)
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${home}/${name};`).join(' ')

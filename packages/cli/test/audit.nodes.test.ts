@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { run } from './command-line.ts'
 import { LONG, openHome, startIn } from './durable-nodes.ts'
 
-const GUIDE = join(import.meta.dirname, '../../../docs/guides/audit.md')
+const GUIDE = join(import.meta.dirname, '../../../docs/operating/prepare-for-an-audit.md')
 
 test('a report fails in all three forms, and an administrator from afar cannot say where backups go', LONG, async () => {
   const home = await openHome()

@@ -1,5 +1,5 @@
-// Tries the samples of docs/reference/proxies.md as they are written. They have fixed ports, so `npm run test:newest -- proxies` runs this
-// in a network of its own.
+// Tries the samples of docs/operating/run-behind-a-proxy.md as they are written. They have fixed ports, so
+// `npm run test:newest -- proxies` runs this in a network of its own.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -19,7 +19,7 @@ const TLS = { servername: 'shop.example', rejectUnauthorized: false }
 const host = 'shop.example'
 
 function sampleOf(language: string): string {
-  const page = readFileSync(join(import.meta.dirname, '../../../docs/reference/proxies.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/operating/run-behind-a-proxy.md'), 'utf8')
   return page.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? ''
 }
 

@@ -1,4 +1,4 @@
-// Checks the rows of the table in docs/reference/store.md that a client can observe.
+// Checks the rows of the table in docs/internals/store-and-state.md that a client can observe.
 import { expect, test } from 'vitest'
 import { openKv } from '../../src/open-kv.js'
 import { isInstalled, startEtcd } from './etcd-server.js'

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 
-const doc = await readFile(fileURLToPath(new URL('../../../../docs/reference/store.md', import.meta.url)), 'utf8')
+const doc = await readFile(fileURLToPath(new URL('../../../../docs/operating/control-options.md', import.meta.url)), 'utf8')
 
 test('the page has a row for each error code', async () => {
   const source = await readFile(fileURLToPath(new URL('../../src/kv/kv-error.ts', import.meta.url)), 'utf8')

@@ -1,13 +1,13 @@
 import { METRICS } from './metrics.js'
 
-/** The link to a heading of the operations page. */
+/** The link to a heading of the page on troubleshooting. */
 export const linkTo = (section: string): string =>
-  `operations.md#${section
+  `operating/troubleshooting.md#${section
     .toLowerCase()
     .replace(/[^\w -]/g, '')
     .replaceAll(' ', '-')}`
 
-/** Returns the alert rules as a rule file of Prometheus. The annotation `runbook` of each names its section of the operations page. */
+/** Returns the alert rules as a rule file of Prometheus. The annotation `runbook` of each names its section of the manual. */
 export function alertRules(): string {
   const rules = METRICS.flatMap(({ alerts = [] }) => alerts).map(
     (alert) => `      - alert: ${alert.name}

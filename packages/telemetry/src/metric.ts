@@ -13,7 +13,7 @@ export interface Alert {
   readonly severity: 'critical' | 'warning'
   /** What has happened. It may have templates of Prometheus. */
   readonly summary: string
-  /** The heading in docs/operations.md that says what to do. */
+  /** The heading in docs/operating/troubleshooting.md that says what to do. */
   readonly section: string
 }
 

@@ -39,6 +39,7 @@ test.each(CASES)('a workload that %s has one status', (_, facts, status) => {
 })
 
 test('the manual explains each status, and no other', () => {
-  const page = readFileSync(new URL('../../../../docs/reference/states.md', import.meta.url), 'utf8')
-  expect(new Set(Array.from(page.matchAll(/^\| `(\w+)`/gm), ([, status]) => status))).toEqual(new Set(WORKLOAD_STATUSES))
+  const page = readFileSync(new URL('../../../../docs/operating/check-a-workload.md', import.meta.url), 'utf8')
+  const section = page.split(/^## /m).find((text) => text.startsWith('Statuses\n')) ?? ''
+  expect(new Set(Array.from(section.matchAll(/^\| `(\w+)`/gm), ([, status]) => status))).toEqual(new Set(WORKLOAD_STATUSES))
 })

@@ -51,10 +51,14 @@ export interface GroupStatus extends LogStatus {
   readonly evidence?: readonly Evidence[]
   readonly commitIndex: number
   readonly members: ConfigurationState
-  /** Members that have no vote until they have caught up: new ones, and those that lost data. Only the leader knows all of them. */
+  /** Members that have no vote until they have caught up: new ones, and those that lost data. Only the leader knows of others than itself. */
   readonly newcomers: readonly NodeId[]
   /** On the leader of a Raft group: the voters that have stopped answering it, if there are any. `changes` does not report them. */
   readonly silent?: readonly NodeId[]
+  /** In a group with more than 100 learners, the member that passes the log on to this learner. `changes` does not report it. */
+  readonly feeder?: NodeId
+  /** Set on the leader of such a group. It has no sessions with most of its learners. */
+  readonly hasFeeders?: true
   /** Why this member does not take part, for now or for good, or what its disk has no space for. */
   readonly problem?: string | undefined
   /** The `members` option of this member, if it has no effect because the group already has other members. */

@@ -59,6 +59,8 @@ export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown
   readonly isEstablished: boolean
   /** The members that may not know of this epoch. */
   readonly unheard: readonly NodeId[]
+  /** Under Raft, the members that this one serves or calls. It tells them of the epoch. */
+  readonly contacts?: readonly NodeId[]
   send(message: Message): void
   /** @returns a function that makes the write. It is called again if the disk was full. */
   prepareWrite(write: Write, received: StoredSnapshot | undefined): () => Promise<void>

@@ -6,19 +6,20 @@ import type { MemberState } from './member-state.js'
 import type { Message } from './message.js'
 import { type Index, isVoter, type MemberId, votersOf } from './quorum.js'
 
+/** @returns the answer for a leader. */
 export function receiveEntries(
   state: MemberState,
   { from, previousIndex, previousTerm, entries, commitIndex }: Message & { readonly kind: 'append' },
-): void {
+): Message {
   const { bootstrapId, id, log, ready, recoveryNumber, term } = state
   checkCommittedTerm(log, state.commitIndex, from, previousIndex, previousTerm)
   for (const entry of entries) checkCommittedTerm(log, state.commitIndex, from, entry.index, entry.term)
   // All entries up to the commit index are here already.
-  if (previousIndex < state.commitIndex) return acknowledge(state, from, state.commitIndex)
+  if (previousIndex < state.commitIndex) return acknowledgement(state, from, state.commitIndex)
   if (log.termAt(previousIndex) !== previousTerm) {
     const hintIndex = log.findConflictByTerm(previousIndex, previousTerm)
     const hintTerm = log.termAt(hintIndex) ?? 0
-    return ready.send({ from: id, to: from, term, kind: 'append-rejected', previousIndex, hintIndex, hintTerm })
+    return { from: id, to: from, term, kind: 'append-rejected', previousIndex, hintIndex, hintTerm }
   }
   for (const entry of entries) {
     const known = log.termAt(entry.index)
@@ -35,7 +36,7 @@ export function receiveEntries(
     state.finishRecovery()
   const index = previousIndex + entries.length
   state.commit(Math.min(commitIndex, index))
-  acknowledge(state, from, index)
+  return acknowledgement(state, from, index)
 }
 
 export function answerHeartbeat(state: MemberState, { from, commitIndex, round }: Message & { readonly kind: 'heartbeat' }): void {
@@ -47,11 +48,12 @@ export function answerHeartbeat(state: MemberState, { from, commitIndex, round }
   // An old copy may end with entries that were replaced later.
   if (!state.hasGoneBack) state.commit(Math.min(commitIndex, log.lastIndex))
   // The leader must learn that this member is recovering. Round 0 keeps reads from relying on its answer.
-  if (admissionNumber !== undefined) acknowledge(state, from, state.commitIndex)
+  if (admissionNumber !== undefined) ready.send(acknowledgement(state, from, state.commitIndex))
   if (round > 0) ready.send({ from: id, to: from, term, kind: 'heartbeat-reply', round: admissionNumber === undefined ? round : 0 })
 }
 
-export function receiveSnapshot(state: MemberState, from: MemberId, snapshot: SnapshotMark): void {
+/** @returns the answer for a leader. */
+export function receiveSnapshot(state: MemberState, from: MemberId, snapshot: SnapshotMark): Message {
   const { id, log, ready } = state
   checkCommittedTerm(log, state.commitIndex, from, snapshot.index, snapshot.term)
   if (snapshot.index > state.commitIndex) {
@@ -62,12 +64,12 @@ export function receiveSnapshot(state: MemberState, from: MemberId, snapshot: Sn
     }
     state.commit(snapshot.index)
   }
-  acknowledge(state, from, state.commitIndex)
+  return acknowledgement(state, from, state.commitIndex)
 }
 
 /** Tells the leader that this log equals its own up to `index`. It is sent once those entries are on disk. */
-function acknowledge({ admissionNumber, id, ready, term }: MemberState, to: MemberId, index: Index): void {
-  ready.send({ from: id, to, term, kind: 'append-reply', index, admissionNumber })
+function acknowledgement({ admissionNumber, id, term }: MemberState, to: MemberId, index: Index): Message {
+  return { from: id, to, term, kind: 'append-reply', index, admissionNumber }
 }
 
 /** Thrown when this member started the epoch from another state than the others. It must join the epoch again, with their state. */

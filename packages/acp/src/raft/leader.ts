@@ -1,16 +1,19 @@
+import { Calls, FIRST_CALLS_MAX } from './calls.js'
 import { membersOf } from './configuration.js'
 import type { ElectionTimer } from './election-timer.js'
 import type { MemberState } from './member-state.js'
 import type { Message } from './message.js'
-import type { RaftOptions } from './options.js'
+import type { CoreOptions } from './options.js'
 import { FIRST_CONTACTS_MAX, isLarge, isPaced } from './pace.js'
 import { Progress } from './progress.js'
-import { committedIndex, countVotes, type Index, type MemberId } from './quorum.js'
+import { committedIndex, countVotes, type Index, type MemberId, votersOf } from './quorum.js'
 import type { Read } from './ready-builder.js'
 import { countsAsVote } from './voting-status.js'
 
 /** The round of a heartbeat that nobody answers. */
 const NO_ROUND = 0
+/** How many of the learners that have answered neither a feeder nor the leader are called at a time. */
+const REPEATED_CALLS_MAX = 10
 
 interface WaitingRead {
   readonly id: number
@@ -22,8 +25,12 @@ interface WaitingRead {
 export class Leader {
   readonly #state: MemberState
   readonly #timer: ElectionTimer
-  readonly #limits: RaftOptions
+  readonly #limits: CoreOptions
+  /** The members that this leader serves itself. Beyond the fan-out, it leaves learners to feeders. */
   readonly #others = new Map<MemberId, Progress>()
+  /** The learners that are to become voters. */
+  readonly #promoted = new Set<MemberId>()
+  readonly #calls = new Calls(REPEATED_CALLS_MAX)
   #round = 0
   #reads: WaitingRead[] = []
   #answered: Read[] = []
@@ -36,7 +43,7 @@ export class Leader {
   /** Set once a successor was told to campaign. It may do so at any time in this term, so leases are no longer safe. */
   #isLeaseVoid = false
 
-  constructor(state: MemberState, timer: ElectionTimer, limits: RaftOptions) {
+  constructor(state: MemberState, timer: ElectionTimer, limits: CoreOptions) {
     this.#state = state
     this.#timer = timer
     this.#limits = limits
@@ -46,11 +53,51 @@ export class Leader {
   /** Applies the log's current configuration to the members that this leader replicates to. */
   updateMembers(): void {
     const { id, log } = this.#state
-    const members = membersOf(log.configuration).filter((member) => member !== id)
+    const { learners, voters } = log.configuration
     const before = new Map(this.#others)
+    for (const member of this.#promoted) if (!learners.has(member)) this.#promoted.delete(member)
+    // A learner that is served stays so until it says that a feeder reaches it.
+    const served = [...new Set([...before.keys(), ...this.#promoted])].filter((member) => learners.has(member))
+    const all = this.hasFeeders ? [...votersOf(voters), ...served].sort() : membersOf(log.configuration)
+    const members = all.filter((member) => member !== id)
     this.#others.clear()
     // The order is fixed, so that a simulation with the same seed sends the same messages.
     for (const member of members) this.#others.set(member, before.get(member) ?? new Progress(log.lastIndex + 1, this.#limits))
+  }
+
+  get hasFeeders(): boolean {
+    return this.#state.log.configuration.learners.size > this.#limits.fanOut
+  }
+
+  get served(): readonly MemberId[] {
+    return [...this.#others.keys()]
+  }
+
+  get called(): readonly MemberId[] {
+    return this.#calls.current
+  }
+
+  /** Serves these learners from now on, so that it knows when they can vote. */
+  promote(members: readonly MemberId[]): void {
+    for (const member of members) this.#promoted.add(member)
+    this.updateMembers()
+  }
+
+  /**
+   * Sends heartbeats to the learners that no feeder reaches, and serves those that answer. They are cut off from their feeder, do not trust
+   * it, or run software that knows no feeders. Call it once in each beat.
+   */
+  callSilent(silent: readonly MemberId[]): void {
+    const { id, log, ready, term } = this.#state
+    const unserved = silent.filter((member) => log.configuration.learners.has(member) && !this.#others.has(member))
+    this.#calls.beat(unserved, FIRST_CALLS_MAX)
+    for (const to of this.#calls.current) ready.send({ from: id, to, term, kind: 'heartbeat', round: this.#round, commitIndex: 0 })
+  }
+
+  /** Stops serving a learner that a feeder reaches. */
+  release(member: MemberId): void {
+    this.#calls.forget(member)
+    if (this.hasFeeders && this.#state.log.configuration.learners.has(member) && !this.#promoted.has(member)) this.#others.delete(member)
   }
 
   /** Begins a heartbeat round. Its answers prove that members are reachable and that nobody else leads. */
@@ -124,7 +171,7 @@ export class Leader {
     this.#finishTransfer()
   }
 
-  /** Members without a vote yet. Learners count among them until they have acknowledged something. */
+  /** Members without a vote yet. Learners that it serves count among them until they have acknowledged something. */
   get newcomers(): readonly MemberId[] {
     const { bootstrapId, log } = this.#state
     const { learners } = log.configuration
@@ -175,6 +222,9 @@ export class Leader {
 
   /** Handles a follower's answer. Answers of removed members are ignored. */
   take(message: Message): void {
+    const { log } = this.#state
+    if (this.#calls.has(message.from) && !this.#others.has(message.from) && log.configuration.learners.has(message.from))
+      this.#others.set(message.from, new Progress(log.lastIndex + 1, this.#limits))
     const progress = this.#progressOf(message)
     if (!progress) return
     progress.isActive = true

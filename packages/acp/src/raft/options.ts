@@ -25,6 +25,10 @@ export interface RaftOptions {
 export interface CoreOptions extends RaftOptions {
   /** While members keep stalling, the election timeout may grow by up to this factor. */
   readonly longestTimeouts: number
+  /** The most learners that one member sends the log to. In a group with more, learners feed learners. */
+  readonly fanOut: number
+  /** Whether others reach this member only through a relay. It then feeds learners only if none of them can. */
+  readonly isHidden: () => boolean
 }
 
 export const RAFT_DEFAULTS: RaftOptions = {
@@ -36,4 +40,12 @@ export const RAFT_DEFAULTS: RaftOptions = {
   appendsInFlight: 64,
   entriesInFlight: 16_384,
   leaseDriftRatio: undefined,
+}
+
+export const CORE_DEFAULTS: CoreOptions = {
+  ...RAFT_DEFAULTS,
+  longestTimeouts: 1,
+  // So many cost a member about 2 % of a core, and one level of feeders reaches 10,100 learners.
+  fanOut: 100,
+  isHidden: () => false,
 }

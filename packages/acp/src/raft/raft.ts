@@ -4,13 +4,16 @@ import { ElectionTimer } from './election-timer.js'
 import { Elections } from './elections.js'
 import type { Entry, Payload, PbftConfiguration, SnapshotMark, Term } from './entry.js'
 import type { EntryLog } from './entry-log.js'
+import { FedLearner } from './fed-learner.js'
+import { Feeder } from './feeder.js'
 import { answerHeartbeat, receiveEntries, receiveSnapshot } from './follower-log.js'
 import { Leader } from './leader.js'
 import { MemberState, type Recovered, type Role } from './member-state.js'
-import { isFromLeader, type Message, tellsOfStall } from './message.js'
-import { type CoreOptions, RAFT_DEFAULTS } from './options.js'
+import { type FromFeeder, isFromFeeder, isFromLeader, type Message, tellsOfStall } from './message.js'
+import { CORE_DEFAULTS, type CoreOptions } from './options.js'
 import { countVotes, type Index, isVoter, type MemberId } from './quorum.js'
 import type { Ready, ReadyBuilder, Write } from './ready-builder.js'
+import { RootFeeder } from './root-feeder.js'
 
 /** Why a proposal was refused. Nothing was added to the log. */
 export type Refusal = 'not-leader' | 'handing-over' | 'change-under-way' | 'no-majority' | 'sealed'
@@ -22,7 +25,7 @@ export type Proposed = { readonly index: Index; readonly term: Term } | { readon
  *
  * It has pre-votes (thesis, § 9.6), leaders that step down without a majority (§ 6.2), joint configurations and learners (§ 4), leadership
  * transfer (§ 3.10), reads that need no log entry (§ 6.4), optional read leases (§ 6.4.1), and a leader that sends entries while it still
- * writes them to its own disk (§ 10.2.1).
+ * writes them to its own disk (§ 10.2.1). In a group with more learners than the fan-out, learners feed learners: see {@link Feeder}.
  */
 export class Raft {
   readonly id: MemberId
@@ -32,8 +35,12 @@ export class Raft {
   readonly #ready: ReadyBuilder
   readonly #timer: ElectionTimer
   readonly #elections: Elections
-  /** Set only while this member leads. */
+  /** What this member feeds as a learner, and how it is fed. */
+  readonly #feeder: Feeder
+  readonly #fed: FedLearner
+  /** Both are set only while this member leads. */
   #leader: Leader | undefined
+  #root: RootFeeder | undefined
   /** When this leader has last checked that a majority still answers, and when it begins the next heartbeat round. */
   #majorityCheckMs = 0
   #heartbeatMs = 0
@@ -43,11 +50,13 @@ export class Raft {
   /** @param seed - Spreads the election timeouts. Each member needs its own. */
   constructor(id: MemberId, recovered: Recovered, seed: number, options: Partial<CoreOptions> = {}) {
     this.id = id
-    this.#options = { ...RAFT_DEFAULTS, longestTimeouts: 1, ...options }
+    this.#options = { ...CORE_DEFAULTS, ...options }
     this.#state = new MemberState(id, recovered)
     this.#log = this.#state.log
     this.#ready = this.#state.ready
     this.#timer = new ElectionTimer(seed, this.#options)
+    this.#feeder = new Feeder(this.#state, this.#options)
+    this.#fed = new FedLearner(this.#state, this.#timer, this.#options, this.#feeder)
     this.#elections = new Elections(this.#state, this.#timer, {
       won: () => this.#becomeLeader(),
       lost: () => this.resign(),
@@ -64,6 +73,35 @@ export class Raft {
 
   get leaderId(): MemberId | undefined {
     return this.#state.leaderId
+  }
+
+  /** The member that feeds this one, which may be the leader. Undefined if the leader serves it, or there is none. */
+  get feederId(): MemberId | undefined {
+    return this.#leader || this.leaderId === undefined ? undefined : this.#fed.feederId
+  }
+
+  /** The member that takes this one's commands and reads. */
+  get sourceId(): MemberId | undefined {
+    return this.feederId ?? this.leaderId
+  }
+
+  /** Whether this member leads, and has more learners than it serves itself. */
+  get hasFeeders(): boolean {
+    return this.#leader?.hasFeeders === true
+  }
+
+  /** The members that this one serves as their leader, and not through feeders. */
+  get served(): readonly MemberId[] {
+    return this.#leader?.served ?? []
+  }
+
+  /** The learners that this member is trying to reach. */
+  get called(): readonly MemberId[] {
+    return [...(this.#leader?.called ?? []), ...(this.#activeFeeder?.called ?? [])]
+  }
+
+  get #activeFeeder(): Feeder | undefined {
+    return this.#root ?? (this.#fed.isFed ? this.#feeder : undefined)
   }
 
   get commitIndex(): Index {
@@ -250,11 +288,30 @@ export class Raft {
   /** Reports that a request of another member waits until that has applied `index`, so that a paced learner gets it at once. */
   expedite(member: MemberId, index: Index): void {
     this.#leader?.expedite(member, index)
+    const progress = this.#activeFeeder?.progressOf(member)
+    if (progress) progress.awaitedIndex = Math.max(progress.awaitedIndex, index)
+  }
+
+  /** Whether this member feeds that learner, and so passes its requests on. */
+  feeds(member: MemberId): boolean {
+    return this.#activeFeeder?.progressOf(member) !== undefined
+  }
+
+  /** Reports that a command of a learner was passed on. Only the leader knows its index, so the learner gets the next entries at once. */
+  hurry(member: MemberId): void {
+    this.#activeFeeder?.progressOf(member)?.hurry()
+  }
+
+  /** Reports that these learners are to become voters. */
+  promote(members: readonly MemberId[]): void {
+    this.#leader?.promote(members)
   }
 
   /** Reports that the state which belongs to a `snapshot` message did not reach the member. */
   snapshotFailed(member: MemberId): void {
     this.#leader?.snapshotFailed(member)
+    const progress = (this.#root ?? this.#feeder).progressOf(member)
+    if (progress) progress.snapshotIndex = 0
   }
 
   /**
@@ -262,7 +319,8 @@ export class Raft {
    * leader still runs, the members that hear it refuse their votes (thesis, § 9.6).
    */
   linkDown(member: MemberId): void {
-    if (!this.#leader && member === this.leaderId) this.#timer.leaderLinkDown()
+    if (!this.#leader && member === this.sourceId) this.#timer.leaderLinkDown()
+    this.#activeFeeder?.linkDown(member)
   }
 
   /** Reports that the epoch has just begun. All members then campaign at once, so a split vote is likely, and is soon repeated. */
@@ -294,6 +352,7 @@ export class Raft {
     this.#heartbeatMs = nowMs + this.#options.heartbeatMs
     this.#leader.beginRound()
     this.#leader.paceLearners()
+    this.#beat()
     return true
   }
 
@@ -309,22 +368,29 @@ export class Raft {
     } else if (term < this.#state.term) {
       // The answer tells an outdated leader or candidate the current term.
       const reply = { from: this.id, to: from, term: this.#state.term }
-      if (isFromLeader(kind)) this.#ready.send({ ...reply, kind: 'heartbeat-reply', round: 0 })
+      if (isFromLeader(kind) || isFromFeeder(message)) this.#ready.send({ ...reply, kind: 'heartbeat-reply', round: 0 })
       else if (kind === 'vote') this.#ready.send({ ...reply, kind: 'vote-reply', isPreVote: message.isPreVote, isGranted: false })
       return
     }
-    if (isFromLeader(kind)) this.#noteLeader(from)
+    if (isFromFeeder(message)) return this.#takeFromFeeder(message)
+    if (isFromLeader(kind)) {
+      this.#noteLeader(from)
+      this.#fed.heardLeader(message)
+    }
     switch (message.kind) {
+      case 'follow':
+        if (message.isFed) this.#leader?.release(from)
+        return this.#activeFeeder?.take(message)
       case 'vote':
         return this.#elections.answerVote(message)
       case 'vote-reply':
         return this.#elections.countVote(message)
       case 'append':
-        return receiveEntries(this.#state, message)
+        return this.#ready.send(receiveEntries(this.#state, message))
       case 'heartbeat':
         return answerHeartbeat(this.#state, message)
       case 'snapshot':
-        return receiveSnapshot(this.#state, from, message.snapshot)
+        return this.#ready.send(receiveSnapshot(this.#state, from, message.snapshot))
       case 'timeout-now':
         // This member may have lost its disk since the leader asked it to take over.
         if (!this.#state.isBootstrapping) this.#elections.campaign(false, true)
@@ -342,6 +408,8 @@ export class Raft {
     const reads = this.#leader?.takeReads() ?? []
     const committed = this.#ready.commit(this.#state.commitIndex)
     if (this.#state.recoveryNumber !== undefined) this.#finishRecovery(committed)
+    if (this.leaderId !== undefined) this.#activeFeeder?.send(this.leaderId)
+    this.#fed.answer()
     return this.#ready.take(this.#state.hardState, reads, committed)
   }
 
@@ -351,6 +419,21 @@ export class Raft {
     // A candidate counts its own vote only once that is on disk.
     if (this.#state.role === 'candidate' && write.vote === this.id) this.#elections.recordVote(this.id, true, this.#state.admissionNumber)
     this.#advanceCommit()
+  }
+
+  /** A feeder that lags may take this member for a learner, or for the leader that it no longer is. */
+  #takeFromFeeder(message: FromFeeder): void {
+    if (this.#leader || (message.kind === 'feed' && message.leader === this.id)) return
+    if (message.kind === 'feed') this.#noteLeader(message.leader)
+    this.#fed.receive(message)
+  }
+
+  /** Gives the feeders their beat if it is due, and acts on what they have reported. */
+  #beat(): void {
+    if (!this.#root?.tick()) return
+    this.#leader?.callSilent(this.#root.silent)
+    if (this.#log.sealIndex !== undefined) return
+    for (const admissionNumber of this.#root.takeAdmissions()) this.#append({ kind: 'admission', admissionNumber })
   }
 
   #admit(member: MemberId): void {
@@ -374,6 +457,7 @@ export class Raft {
     this.#state.role = 'leader'
     this.#state.leaderId = this.id
     this.#leader = new Leader(this.#state, this.#timer, this.#options)
+    this.#root = new RootFeeder(this.#state, this.#timer, this.#options)
     this.#majorityCheckMs = this.#timer.nowMs
     this.#heartbeatMs = this.#timer.nowMs + this.#options.heartbeatMs
     this.#leader.beginRound()
@@ -385,6 +469,8 @@ export class Raft {
   #becomeFollower(term: Term, leaderId: MemberId | undefined): void {
     if (this.#leader) this.#ready.answer(this.#leader.dropReads())
     this.#leader = undefined
+    this.#root = undefined
+    this.#fed.feederId = undefined
     this.#state.role = 'follower'
     this.#state.leaderId = leaderId
     if (term > this.#state.term) this.#state.vote = undefined

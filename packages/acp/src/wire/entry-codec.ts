@@ -35,6 +35,12 @@ export function readMark(from: ByteReader): SnapshotMark {
   return { index: from.u64(), term: from.u64(), configuration: configurationFrom(readConfiguration(from)) }
 }
 
+export function writeNames(to: ByteWriter, members: readonly string[]): ByteWriter {
+  to.u16(members.length)
+  for (const member of members) to.text16(member)
+  return to
+}
+
 function readPayload(from: ByteReader): Payload {
   const kind = KINDS[from.u8()]
   if (kind === 'command') return { kind, command: from.take(from.u32()) }
@@ -49,10 +55,7 @@ function readPayload(from: ByteReader): Payload {
 }
 
 function writeConfiguration(to: ByteWriter, state: ConfigurationState): ByteWriter {
-  for (const members of [state.incoming, state.outgoing, state.learners, state.learnersNext]) {
-    to.u16(members.length)
-    for (const member of members) to.text16(member)
-  }
+  for (const members of [state.incoming, state.outgoing, state.learners, state.learnersNext]) writeNames(to, members)
   return to.flag(state.leavesItself)
 }
 

@@ -35,13 +35,43 @@ const messages: Readonly<Record<string, Content>> = {
   'heartbeat reply': { kind: 'heartbeat-reply', round: 9 },
   snapshot: { kind: 'snapshot', snapshot: { index: 7, term: 7, configuration } },
   'timeout now': { kind: 'timeout-now' },
+  call: { kind: 'call' },
+  feed: {
+    kind: 'feed',
+    leader: 'c',
+    round: 9,
+    isBeat: true,
+    isAsking: false,
+    dueIndex: 3,
+    share: { first: 'b', last: 'e', feeders: ['b'] },
+    previousIndex: 4,
+    previousTerm: 6,
+    entries: entries.slice(0, 1),
+  },
+  'feed snapshot': { kind: 'feed-snapshot', snapshot: { index: 7, term: 7, configuration } },
+  follow: {
+    kind: 'follow',
+    round: 9,
+    commitIndex: 4,
+    lastIndex: 5,
+    lastTerm: 6,
+    isFed: true,
+    isServed: false,
+    isHidden: true,
+    deputy: 'd',
+    silent: ['e'],
+    admissionNumbers: [8],
+  },
 }
 
-test.each(Object.entries(messages))('"%s" has the bytes that docs/internals/wire/acp.md shows, and is read back from them', (name, content) => {
-  const bytes = encodeMessage(envelope, said(content))
-  expect(page).toContain(`| ${name} | \`${Buffer.from(bytes).toString('hex')}\` |`)
-  expect(decodeMessage(bytes, 'a', 'b')).toEqual({ envelope, message: said(content) })
-})
+test.each(Object.entries(messages))(
+  '"%s" has the bytes that docs/internals/wire/acp.md shows, and is read back from them',
+  (name, content) => {
+    const bytes = encodeMessage(envelope, said(content))
+    expect(page).toContain(`| ${name} | \`${Buffer.from(bytes).toString('hex')}\` |`)
+    expect(decodeMessage(bytes, 'a', 'b')).toEqual({ envelope, message: said(content) })
+  },
+)
 
 test.each(Object.entries(messages))('"%s" that was cut anywhere, or has more, is refused', (_, content) => {
   const bytes = encodeMessage(envelope, said(content))

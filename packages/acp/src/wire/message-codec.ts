@@ -1,7 +1,8 @@
 import { type ByteReader, ByteWriter } from '@dwcp/base'
+import type { Entry } from '../raft/entry.js'
 import type { Content, Message } from '../raft/message.js'
 import type { MemberId } from '../raft/quorum.js'
-import { readEntry, readMark, writeEntry, writeMark } from './entry-codec.js'
+import { readEntry, readMark, writeEntry, writeMark, writeNames } from './entry-codec.js'
 import { malformed, wireReader } from './wire-reader.js'
 
 /** The cluster and epoch that a message belongs to. Messages of others are ignored. */
@@ -24,6 +25,10 @@ const KINDS = [
   'heartbeat-reply',
   'snapshot',
   'timeout-now',
+  'call',
+  'feed',
+  'feed-snapshot',
+  'follow',
 ] as const
 
 /**
@@ -63,9 +68,7 @@ function writeContent(to: ByteWriter, content: Content): ByteWriter {
       return to.u64(content.admissionNumber ?? 0)
     case 'append':
       to.u64(content.previousIndex).u64(content.previousTerm).u64(content.commitIndex)
-      to.u32(content.entries.length)
-      for (const entry of content.entries) writeEntry(to, entry)
-      return to
+      return writeEntries(to, content.entries)
     case 'append-reply':
       return to.u64(content.index).u64(content.admissionNumber ?? 0)
     case 'append-rejected':
@@ -75,11 +78,41 @@ function writeContent(to: ByteWriter, content: Content): ByteWriter {
     case 'heartbeat-reply':
       return to.u64(content.round)
     case 'snapshot':
+    case 'feed-snapshot':
       return writeMark(to, content.snapshot)
     case 'timeout-now':
+    case 'call':
+      return to
+    case 'feed': {
+      const { share } = content
+      to.text16(content.leader).u64(content.round).flag(content.isBeat).flag(content.isAsking).u64(content.dueIndex)
+      to.flag(share !== undefined)
+      if (share) writeNames(to.text16(share.first).text16(share.last), share.feeders)
+      return writeEntries(to.u64(content.previousIndex).u64(content.previousTerm), content.entries)
+    }
+    case 'follow':
+      to.u64(content.round).u64(content.commitIndex).u64(content.lastIndex).u64(content.lastTerm)
+      to.flag(content.isFed).flag(content.isServed).flag(content.isHidden)
+      writeNames(to.text16(content.deputy ?? ''), content.silent).u16(content.admissionNumbers.length)
+      for (const number of content.admissionNumbers) to.u64(number)
       return to
   }
 }
+
+function writeEntries(to: ByteWriter, entries: readonly Entry[]): ByteWriter {
+  to.u32(entries.length)
+  for (const entry of entries) writeEntry(to, entry)
+  return to
+}
+
+function readEntries(reader: ByteReader, previousIndex: number): readonly Entry[] {
+  const entries = []
+  // A count that is too high does no harm: the loop ends with the message's bytes.
+  for (let left = reader.u32(), index = previousIndex + 1; left > 0; left -= 1, index += 1) entries.push(readEntry(reader, index))
+  return entries
+}
+
+const readNames = (reader: ByteReader): readonly MemberId[] => Array.from({ length: reader.u16() }, () => reader.text16())
 
 /** Each object is written out, because spreading objects of many shapes takes as long as all the rest. */
 function readMessage(reader: ByteReader, kind: Content['kind'] | undefined, head: Pick<Message, 'from' | 'term' | 'to'>): Message {
@@ -103,10 +136,7 @@ function readMessage(reader: ByteReader, kind: Content['kind'] | undefined, head
       const previousIndex = reader.u64()
       const previousTerm = reader.u64()
       const commitIndex = reader.u64()
-      const entries = []
-      // A count that is too high does no harm: the loop ends with the message's bytes.
-      for (let left = reader.u32(), index = previousIndex + 1; left > 0; left -= 1, index += 1) entries.push(readEntry(reader, index))
-      return { from, to, term, kind, previousIndex, previousTerm, commitIndex, entries }
+      return { from, to, term, kind, previousIndex, previousTerm, commitIndex, entries: readEntries(reader, previousIndex) }
     }
     case 'append-reply':
       return { from, to, term, kind, index: reader.u64(), admissionNumber: reader.u64() || undefined }
@@ -117,9 +147,40 @@ function readMessage(reader: ByteReader, kind: Content['kind'] | undefined, head
     case 'heartbeat-reply':
       return { from, to, term, kind, round: reader.u64() }
     case 'snapshot':
+    case 'feed-snapshot':
       return { from, to, term, kind, snapshot: readMark(reader) }
     case 'timeout-now':
+    case 'call':
       return { from, to, term, kind }
+    case 'feed': {
+      const leader = reader.text16()
+      const round = reader.u64()
+      const isBeat = reader.flag()
+      const isAsking = reader.flag()
+      const dueIndex = reader.u64()
+      const share = reader.flag() ? { first: reader.text16(), last: reader.text16(), feeders: readNames(reader) } : undefined
+      const previousIndex = reader.u64()
+      const previousTerm = reader.u64()
+      const entries = readEntries(reader, previousIndex)
+      return { from, to, term, kind, leader, round, isBeat, isAsking, dueIndex, share, previousIndex, previousTerm, entries }
+    }
+    case 'follow':
+      return {
+        from,
+        to,
+        term,
+        kind,
+        round: reader.u64(),
+        commitIndex: reader.u64(),
+        lastIndex: reader.u64(),
+        lastTerm: reader.u64(),
+        isFed: reader.flag(),
+        isServed: reader.flag(),
+        isHidden: reader.flag(),
+        deputy: reader.text16() || undefined,
+        silent: readNames(reader),
+        admissionNumbers: Array.from({ length: reader.u16() }, () => reader.u64()),
+      }
     default:
       throw malformed('a message of an unknown kind')
   }

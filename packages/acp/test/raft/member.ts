@@ -4,7 +4,7 @@ import { VersionTracker } from '../../src/group/state/version-tracker.ts'
 import { type ConfigurationState, configurationFrom, NO_MEMBERS, stateOf } from '../../src/raft/configuration.ts'
 import type { Entry, SnapshotMark } from '../../src/raft/entry.ts'
 import type { Message } from '../../src/raft/message.ts'
-import type { RaftOptions } from '../../src/raft/options.ts'
+import type { CoreOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { Write } from '../../src/raft/ready-builder.ts'
 import { UNKNOWN_BOOTSTRAP_ID } from '../../src/raft/voting-status.ts'
@@ -23,7 +23,7 @@ export interface MemberOptions {
   readonly invariants: Invariants
   /** The number of entries between two snapshots. */
   readonly keepEvery: number
-  readonly raft: Partial<RaftOptions>
+  readonly raft: Partial<CoreOptions>
   /** All requests that clients have sent. A repeated one is dropped, as connections deliver a request only once. */
   readonly asked: Set<string>
   /** Whether a member loses its power right after it has sent a promise. */
@@ -231,7 +231,7 @@ export class Member implements Program<Wire> {
 
   #send(message: Message): void {
     this.#options.invariants.sent(message)
-    if (message.kind !== 'snapshot') {
+    if (!('snapshot' in message)) {
       this.#node.send(message.to, { kind: 'raft', message })
       if (message.kind === 'vote-reply' && !message.isPreVote && this.#options.isStruck())
         this.#node.after(0, () => this.#options.strike(this.#node.id))
@@ -252,7 +252,7 @@ export class Member implements Program<Wire> {
   #collect({ at, mark, message, part, version }: Wire & { readonly kind: 'piece' }): void {
     const pieces = this.#pieces.get(mark.index) ?? new Map<number, Values>()
     this.#pieces.set(mark.index, pieces.set(at, part))
-    if (pieces.size < PIECES || message.kind !== 'snapshot') return
+    if (pieces.size < PIECES || !('snapshot' in message)) return
     const given = { mark, version, values: new Map([...pieces.values()].flatMap((one) => [...one])) }
     this.#options.invariants.kept(this.#node.id, given)
     this.#given.set(message.snapshot, given)

@@ -151,5 +151,7 @@ function contentInWords(message: Message): string {
       return `take the state at ${message.snapshot.index}/${message.snapshot.term}`
     case 'timeout-now':
       return 'stand for election'
+    default:
+      return message.kind
   }
 }

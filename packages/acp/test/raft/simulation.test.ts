@@ -7,6 +7,8 @@ const SEEDS = MINUTES > 0 ? Number.POSITIVE_INFINITY : Number(process.env['DWCP_
 // A run for some minutes begins at the current time, so that it does not repeat the seeds of the last one.
 const FROM = Number(process.env['DWCP_SEED'] ?? (MINUTES > 0 ? Date.now() : 1))
 const REPORT_MS = 60_000
+/** In one of so many simulations, the fan-out is 1. Two learners then have a feeder, and further ones form a chain. */
+const FED = 2
 
 test('whatever happens to a group, what was answered stays so, and it answers again', { timeout: 600_000 + MINUTES * 60_000 }, () => {
   const beganMs = performance.now()
@@ -19,7 +21,7 @@ test('whatever happens to a group, what was answered stays so, and it answers ag
     console.log(`${done} seeds from ${FROM} on, ${Math.round((done * 3_600_000) / (reportedMs - beganMs))} an hour`)
   }
   const run = (seed: number): void => {
-    const course = simulate(seed)
+    const course = simulate(seed, undefined, seed % FED === 1 ? 1 : undefined)
     answered += course.answered
     leaders += course.leaders
     done += 1

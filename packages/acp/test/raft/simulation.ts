@@ -26,7 +26,7 @@ export interface Course {
 }
 
 /** Simulates a group with clients, faults and membership changes, all drawn from the seed. @throws if anything goes wrong. */
-export function simulate(seed: number, events = 10_000): Course {
+export function simulate(seed: number, events = 10_000, fanOut = 100): Course {
   const world = createWorld<Wire, Entry, OnDisk>({ seed, tickMs: 20, ...weather(seed) })
   const { random } = world
   const first = MEMBERS.slice(0, 1 + random.below(5))
@@ -49,6 +49,7 @@ export function simulate(seed: number, events = 10_000): Course {
     raft: {
       electionTimeoutMs,
       heartbeatMs: electionTimeoutMs / (3 + random.below(8)),
+      fanOut,
       appendBytes: 1 + random.below(1000),
       appendsInFlight: 1 + random.below(8),
       leaseDriftRatio: seed % LEASED === 0 ? 0.01 : undefined,

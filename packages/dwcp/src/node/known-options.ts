@@ -14,7 +14,7 @@ const OF_NODE = [
 ] as const
 const OF_GROUP = [
   'members hasGrown protocol operators commandsPerSignature cluster recoverFromCluster name snapshotEntries ownership',
-  'electionTimeoutMs heartbeatMs appendBytes appendsInFlight entriesInFlight leaseDriftRatio longestTimeouts',
+  'electionTimeoutMs heartbeatMs appendBytes appendsInFlight entriesInFlight leaseDriftRatio longestTimeouts fanOut',
 ] as const
 const OF_LIMITS = [
   'prepareTimeoutMs idleTimeoutMs partingTimeoutMs stallTimeoutMs maxArrivals maxFrameBytes queueBytes',

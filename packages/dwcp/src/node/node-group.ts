@@ -24,7 +24,8 @@ import { endLostWorkloads } from '../workloads/group-recovery.js'
  * The group that a node is a member of. `members` are the first voters, which are the same for each of them; a node that the others add
  * later has none. They are names of nodes, and `peers` says where these listen.
  */
-export interface NodeGroupOptions extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'learnerVersions' | 'clock' | 'logger'> {
+export interface NodeGroupOptions
+  extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'learnerVersions' | 'isHidden' | 'clock' | 'logger'> {
   /**
    * The public keys or certificates, in PEM, whose signed commands a PBFT group follows. Only those count that all members name.
    * @defaultValue the authorities of `tls`; none without TLS
@@ -63,6 +64,7 @@ interface GroupPlace {
   readonly transport: MessageTransport
   /** The workloads that have outlived an earlier process of this node. */
   readonly survivors: readonly WorkloadId[]
+  readonly isHidden: () => boolean
   readonly clock: Clock
   readonly logger: Logger
 }

@@ -192,7 +192,8 @@ async function openParts(
   own(warnings.add(() => diskWatch.problems()))
   // Only the host's clock tells how long this process waits for a core.
   own(watchStarvation(systemClock, (find) => warnings.add(find)))
-  const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, clock, logger }
+  const isHidden = (): boolean => network.homes.isHidden
+  const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, isHidden, clock, logger }
   const limitsOf = (member: NodeId) => rights.limitsInLogOf(member)
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, limitsOf, ...(staysWithRaft && { protocol: 'raft' }) }, place))

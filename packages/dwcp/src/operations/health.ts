@@ -89,20 +89,23 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
 /** @throws `ERR_CORE_NO_GROUP` */
 export async function groupHealthOf({ node, context: { network }, fleet: { view } }: OperationParts): Promise<GroupHealth> {
   const isInTouch = (await contactOf(node)) === 'in touch'
-  const { leader, members, protocol, role, silent } = node.group.status()
+  const { feeder, hasFeeders, leader, members, protocol, role, silent } = node.group.status()
   const unheard = new Set(silent)
   const isAlive = (id: NodeId): boolean => view.isAlive(id) || view.member(id) === undefined
   // A link that drops all packets stays up for a while, and gossip goes around it.
   const answers = (id: NodeId): boolean => id === node.id || (network.isConnected(id) && isAlive(id) && !unheard.has(id))
-  // A follower needs a link only to its leader, and hears of the others by gossip.
-  const counts = role === 'leader' ? answers : (id: NodeId): boolean => view.isAlive(id) || answers(id)
+  // A follower needs a link only to its leader or feeder, and hears of the others by gossip. So does a leader of learners behind feeders.
+  const needsLink = (id: NodeId): boolean =>
+    role === 'leader' && (!hasFeeders || members.incoming.includes(id) || members.outgoing.includes(id))
+  const counts = (id: NodeId): boolean => (!needsLink(id) && view.isAlive(id)) || answers(id)
   const hasQuorum = (voters: readonly NodeId[]): boolean => {
     const liars = protocol === 'pbft' ? Math.floor((voters.length - 1) / 3) : 0
     return voters.length === 0 || 2 * voters.filter(counts).length > voters.length + liars
   }
   return {
     ...withoutUndefined({ leader }),
-    hasMajority: isInTouch && leader !== undefined && answers(leader) && hasQuorum(members.incoming) && hasQuorum(members.outgoing),
+    hasMajority:
+      isInTouch && leader !== undefined && answers(feeder ?? leader) && hasQuorum(members.incoming) && hasQuorum(members.outgoing),
     voters: [...new Set([...members.incoming, ...members.outgoing])],
     // The members of a large group keep no sessions with each other.
     answering: membersOf(node.group).filter(isLargeGroup(node.group) ? counts : answers),

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
-import { checkArray, checkFunction, checkNumber, checkObject, checkPositive, checkString, TIMER_MS_MAX } from '@dwcp/base'
+import { checkArray, checkFunction, checkInteger, checkNumber, checkObject, checkPositive, checkString, TIMER_MS_MAX } from '@dwcp/base'
 import { type Clock, type Logger, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
-import type { RaftOptions } from '../../raft/options.js'
+import { CORE_DEFAULTS, type RaftOptions } from '../../raft/options.js'
 import type { Wal } from '../../wal/wal.js'
 import type { CheckOf } from '../command-check.js'
 import { operatorKeyOf } from '../pbft/cryptography.js'
@@ -38,6 +38,10 @@ export interface GroupOptions extends Partial<RaftOptions> {
    * waiting for silent learners. One that cannot apply them stops with `ERR_ACP_VERSION`. @defaultValue each learner has to report its own
    */
   readonly learnerVersions?: ReadonlyMap<string, readonly [min: number, max: number]>
+  /** @internal The most learners that one member sends the log to. Tests lower it to have feeders in a small group. @defaultValue 100 */
+  readonly fanOut?: number
+  /** Says whether others reach this member only through a relay. It then feeds learners only if none of them can. @defaultValue never */
+  readonly isHidden?: () => boolean
   readonly transport: MessageTransport
   /** The write-ahead log, shared by all groups of this process. `'memory'` loses the group when a majority stops at once. */
   readonly storage: Wal | 'memory'
@@ -83,6 +87,7 @@ const CLUSTER_BYTES = 16
 export function settingsOf(options: GroupOptions): GroupSettings {
   const { cluster = 'dwcp', name = 'main', protocol = 'raft', operators = [], snapshotEntries = SNAPSHOT_ENTRIES } = options
   const { recoverFromCluster, clock = systemClock, logger = silentLogger } = options
+  const { fanOut = CORE_DEFAULTS.fanOut, isHidden = CORE_DEFAULTS.isHidden } = options
   if (!PROTOCOLS.includes(protocol)) throw new RangeError(`protocol is "${protocol}": give ${PROTOCOLS.join(', ')}`)
   return {
     ...options,
@@ -93,6 +98,8 @@ export function settingsOf(options: GroupOptions): GroupSettings {
     operators: operators.map(operatorKeyOf),
     recoverFromCluster,
     snapshotEntries,
+    fanOut,
+    isHidden,
     retryMs: options.electionTimeoutMs ?? 1000,
     clock,
     logger,
@@ -114,6 +121,8 @@ export function checkGroupOptions(options: GroupOptions): void {
   checkObject('transport', options.transport, 'send', 'receive', 'peers')
   if (storage !== 'memory') checkObject('storage', storage, 'log', 'logs')
   if (options.checkOf !== undefined) checkFunction('checkOf', options.checkOf)
+  if (options.isHidden !== undefined) checkFunction('isHidden', options.isHidden)
+  if (options.fanOut !== undefined) checkInteger('fanOut', options.fanOut, { min: 2, max: Infinity })
   if (options.learnerVersions !== undefined) checkObject('learnerVersions', options.learnerVersions, 'get')
   if (clock !== undefined) checkObject('clock', clock, 'monotonicMs', 'after')
   if (logger !== undefined) checkObject('logger', logger, 'warn')

@@ -6,6 +6,7 @@ import { type PbftConfiguration, votersOnly } from '../../pbft/data/configuratio
 import { Pbft } from '../../pbft/pbft.js'
 import { Signatures } from '../../pbft/signatures.js'
 import { configurationFrom, NO_MEMBERS } from '../../raft/configuration.js'
+import { hashOf, seedOf } from '../../raft/name-hash.js'
 import { RAFT_DEFAULTS } from '../../raft/options.js'
 import { isVoter } from '../../raft/quorum.js'
 import { Raft } from '../../raft/raft.js'
@@ -135,7 +136,7 @@ export class EpochOpener {
       storedMarks: await openMarks(this.#storage, cluster, name, number),
       envelope: { cluster: clusterBytes, epoch: number },
       // The members' intervals differ, so that they do not all write their snapshots at once.
-      snapshotEntries: Math.ceil(snapshotEntries * (1 - shareOf(id) / 2)),
+      snapshotEntries: Math.ceil(snapshotEntries * (1 - hashOf(id) / 2)),
     }
     return start(environment, (host) => new RaftProtocol(raft, { ...host, ...own }))
   }
@@ -188,13 +189,3 @@ async function start(environment: EpochEnvironment, open: (host: ProtocolHost) =
   await group.start()
   return group
 }
-
-/** A seed from the member's name (FNV-1a), so that members have different election timeouts. */
-function seedOf(id: NodeId): number {
-  let seed = 0x811c9dc5
-  for (const character of id) seed = Math.imul(seed ^ (character.codePointAt(0) ?? 0), 0x01000193)
-  return seed >>> 0
-}
-
-/** A number from 0 up to 1 for each name. Knuth's multiplicative hashing spreads the seeds of similar names. */
-const shareOf = (id: NodeId): number => (Math.imul(seedOf(id), 0x9e3779b1) >>> 0) / 2 ** 32

@@ -381,7 +381,6 @@ export class VirtualLog implements Group {
   #tick(): void {
     const { clock, clusterBytes: cluster, retryMs, transport } = this.#environment
     const { group, number, pbft } = this.#current
-    const { members, role } = group.status()
     const former = this.#previous
     this.#endPreviousIfEstablished()
     // The previous epoch may need a member that lags behind, in order to bring the others to its end.
@@ -389,10 +388,9 @@ export class VirtualLog implements Group {
     if (group.protocol.isBegun) this.#invite(this.#current)
     else this.#inviteNewMembers()
     this.#changes.followTrust()
-    if (role === 'leader' && number > 1 && !pbft) {
+    if (number > 1 && !pbft) {
       const call = new ByteWriter().raw(cluster).u32(number).finish()
-      for (const member of new Set([...members.incoming, ...members.outgoing, ...members.learners]))
-        if (member !== this.id) transport.send(member, this.#channel, call, { class: 'consensus' })
+      for (const member of group.protocol.contacts ?? []) transport.send(member, this.#channel, call, { class: 'consensus' })
     }
     this.#timer = clock.after(retryMs, () => this.#tick())
   }

@@ -59,7 +59,8 @@ export class AdminOperations implements Administration {
   /** Ends the epoch. `members` are the voters of the next one. */
   async seal(members: readonly NodeId[], reason: string, { pbft, signal }: Parameters<Administration['seal']>[2]): Promise<void> {
     // A new member of PBFT gets the state there. It may be one that Raft does not listen to.
-    if (!pbft) await this.#catchUp(members, signal)
+    if (pbft) this.#raft.promote(members)
+    else await this.#catchUp(members, signal)
     const proposed = await this.#propose(() => this.#raft.seal(votersOnly(members), reason, pbft), signal)
     await this.#host.waitUntil(() => this.#raft.commitIndex >= proposed.index || this.#isLost(proposed), signal)
     if (this.#isLost(proposed)) throw this.#refusal('not-leader')
@@ -97,6 +98,7 @@ export class AdminOperations implements Administration {
     const unknown = voters.filter((member) => !before.includes(member))
     const changes = unknown.map((member): ConfigurationChange => ({ kind: 'add-learner', member }))
     if (unknown.length > 0) await this.#change(changes, signal)
+    this.#raft.promote(voters)
     const haveCaughtUp = (): boolean => !voters.some((member) => this.#raft.newcomers.includes(member))
     await this.#host.waitUntil(() => this.#raft.role !== 'leader' || haveCaughtUp(), signal)
     // Another operator may have removed one of them meanwhile.

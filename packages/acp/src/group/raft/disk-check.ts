@@ -14,7 +14,7 @@ const ASK_TIMEOUTS = 0.25
 const HEARD_TIMEOUTS = 2
 /** The member with the longest log may not reach a majority. After this time the others elect one of themselves. */
 const YIELD_TIMEOUTS = 10
-/** The learners of a large group get the marks once in this time, since storing them takes a sync. */
+/** The learners of a large group get the marks once in this time, since storing them takes a sync. Those behind feeders get none. */
 const PACED_TIMEOUTS = 60
 
 /**
@@ -60,7 +60,7 @@ export class DiskCheck implements Disposable {
 
   /** Whether Raft may see a message. @throws if a leader would replace committed entries. */
   mayReceive(message: Message): boolean {
-    if (message.kind === 'append' && message.term >= this.#raft.term) {
+    if ('entries' in message && message.term >= this.#raft.term) {
       const lost = message.entries.find(({ index, term }) => index <= this.#committedIndex && (this.#raft.termAt(index) ?? term) !== term)
       if (lost !== undefined)
         throw new Error(
@@ -100,9 +100,10 @@ export class DiskCheck implements Disposable {
     if (round === this.#round || !isLeading) return
     this.#round = round
     if (!this.#keep(this.#leaderMarks())) return
-    const { configuration } = this.#raft
-    const learners = isLarge(configuration) ? [...configuration.learners].filter((_, at) => (at + round) % PACED_TIMEOUTS === 0) : []
-    for (const member of [...this.#others(), ...learners]) this.#report(member, false)
+    const { configuration, served } = this.#raft
+    const learners = served.filter((member) => configuration.learners.has(member))
+    const due = isLarge(configuration) ? learners.filter((_, at) => (at + round) % PACED_TIMEOUTS === 0) : learners
+    for (const member of [...served.filter((one) => !configuration.learners.has(one)), ...due].sort()) this.#report(member, false)
   }
 
   [Symbol.dispose](): void {

@@ -1,6 +1,6 @@
 import { asError, ByteWriter, SharedAbort } from '@dwcp/base'
 import { isDwcpError, type NodeId, type ObjectProgress, type Principal } from '@dwcp/interface'
-import type { Message } from '../../raft/message.js'
+import { isFromFeeder, type Message } from '../../raft/message.js'
 import type { StoredState } from '../../wal/wal.js'
 import { FrameReader, frame } from '../../wire/frames.js'
 import { decodeMessage, encodeMessage } from '../../wire/message-codec.js'
@@ -27,6 +27,8 @@ export interface RaftMessengerEvents {
 const ASK = '?'
 /** Added to it for reports about disks. Older software does not listen there. */
 const REPORT = '#marks'
+/** Added to it for the messages of feeders and their answers. Software that knows no feeders does not listen there. */
+export const FEED = '#feed'
 
 /** Sends and receives the messages of one group over any transport. Messages from outside the trusted domain are ignored. */
 export class RaftMessenger implements Disposable {
@@ -63,6 +65,7 @@ export class RaftMessenger implements Disposable {
     this.#receiving = [
       this.#batcher.watch(events.linkDown),
       this.#batcher.receive(name, messages),
+      this.#batcher.receive(`${name}${FEED}`, messages),
       this.#batcher.receive(`${name}${ASK}`, guarded(events.request)),
       this.#batcher.receive(`${name}${REPORT}`, (from, bytes) => {
         if (from.domain === 'trusted') reports(from, bytes)
@@ -71,7 +74,7 @@ export class RaftMessenger implements Disposable {
         if (from.domain !== 'trusted') throw malformed('its sender is not trusted')
         const frames = new FrameReader(object.stream)
         const message = this.#decode(from, await frames.next())
-        if (message.kind !== 'snapshot') throw malformed('a snapshot without its mark')
+        if (!('snapshot' in message)) throw malformed('a snapshot without its mark')
         const fromBytes = wireReader(await frames.next()).u64()
         const incoming = this.#receiverFor(`${message.snapshot.index} of ${from.nodeId}`, fromBytes)
         host.offer({ mark: message.snapshot, state: await incoming.take(fromBytes, frames.rest()) })
@@ -91,7 +94,8 @@ export class RaftMessenger implements Disposable {
 
   /** Sends a message. It may be lost; the protocol repeats it. */
   send(message: Message): void {
-    this.#batcher.send(message.to, this.#host.name, this.#encode(message))
+    const { name } = this.#host
+    this.#batcher.send(message.to, isFromFeeder(message) || message.kind === 'follow' ? `${name}${FEED}` : name, this.#encode(message))
   }
 
   sendRequest(to: NodeId, request: ForwardedRequest): void {

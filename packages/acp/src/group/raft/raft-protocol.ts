@@ -84,8 +84,12 @@ export class RaftProtocol implements Protocol<Write, Message> {
     return membersOf(this.core.configuration).filter((member) => member !== this.core.id && member !== this.core.leaderId)
   }
 
+  get contacts(): readonly NodeId[] {
+    return [...new Set([...this.core.served, ...this.core.called])]
+  }
+
   send(message: Message): void {
-    if (message.kind === 'snapshot') this.snapshots.send(message, this.#messenger)
+    if ('snapshot' in message) this.snapshots.send(message, this.#messenger)
     else if (this.#disk.maySend(message)) this.#messenger.send(message)
   }
 
@@ -111,6 +115,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   turned(isIdle: boolean): void {
     this.#clock.adjust(this.#host.machines.timeMs, this.core.role === 'leader')
+    this.#router.turned()
     if (isIdle) this.snapshots.takeIfLong()
     this.#warnOfRecoveringVoters()
   }
@@ -126,7 +131,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
   }
 
   status(): ProtocolStatus {
-    const { commitIndex, configuration, leaderId: leader, newcomers, role, term } = this.core
+    const { commitIndex, configuration, feederId, hasFeeders, leaderId: leader, newcomers, role, term } = this.core
     const members = this.#membersOf(configuration)
     const { problem } = this.#disk
     const silent = members.incoming.filter((voter) => this.core.silenceOf(voter) >= SILENT_TIMEOUTS)
@@ -141,6 +146,8 @@ export class RaftProtocol implements Protocol<Write, Message> {
       newcomers,
       problem,
       ...(silent.length > 0 && { silent }),
+      ...(feederId !== undefined && { feeder: feederId }),
+      ...(hasFeeders && { hasFeeders }),
     }
   }
 

@@ -45,7 +45,9 @@ export class RaftSnapshots {
     }
   }
 
-  send(message: Message & { readonly kind: 'snapshot' }, messenger: RaftMessenger): void {
+  send(message: Extract<Message, { readonly snapshot: SnapshotMark }>, messenger: RaftMessenger): void {
+    // A feeder may lose a learner and find it again during a transfer, which a second one would only replace.
+    if (message.kind === 'feed-snapshot' && this.#receivers.get(message.to) === Number.POSITIVE_INFINITY) return
     const { stored } = this.#host.snapshots
     if (!stored) return this.#raft.snapshotFailed(message.to)
     const { clock, logger, retryMs } = this.#host

@@ -75,8 +75,8 @@ const MACHINE_PARTS = {
     installSystemPackages('cloud')
     return runTests(['packages/cli/test/machines/cloud-image', 'packages/cli/test/machines/lan-clones', ...words], {})
   },
-  debian: () => typeGuide('debian', 'docs/guides/debian.md', debianFolders),
-  postgresql: () => typeGuide('postgresql', 'docs/guides/postgresql.md', postgresqlFolders),
+  debian: () => typeGuide('debian', 'docs/machines/run-debian.md', debianFolders),
+  postgresql: () => typeGuide('postgresql', 'docs/machines/run-postgresql.md', postgresqlFolders),
 }
 
 /** @type {Record<string, (words: string[]) => number>} */

@@ -13,7 +13,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { canBuildCloudImage, cloudImage } from './cloud-image.ts'
 
 const BOOT = { timeout: 900_000, interval: 3000 }
-const GUIDE = 'docs/guides/machines.md'
+const GUIDE = 'docs/machines/connect-a-machine.md'
 const SET_UP = 'docs/operating/set-up-a-cluster.md'
 const hasQemu = (await inspectHost()).problem === undefined
 const run = async (program: string, ...words: readonly string[]): Promise<string> => (await promisify(execFile)(program, words)).stdout

@@ -91,7 +91,7 @@ test('each global of Node is on one of the lists', () => {
 })
 
 test('the reference names each Web API that a program has or lacks', async () => {
-  const page = await readFile(new URL('../../../docs/reference/web-apis.md', import.meta.url), 'utf8')
+  const page = await readFile(new URL('../../../docs/classes/use-libraries.md', import.meta.url), 'utf8')
   const isCovered = (name: string): boolean => page.includes(`\`${name}\``) || /^(\w+Stream\w+|Performance\w+)$/.test(name)
   expect([...ALWAYS, ...IF_NAMED, ...LACKING].filter((name) => !isCovered(name))).toEqual([])
 })

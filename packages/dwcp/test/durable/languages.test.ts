@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { connectClient } from '../../src/index.ts'
 import { NodeFleet } from '../node-fleet.ts'
 
-const page = readFileSync(new URL('../../../../docs/reference/wasm-examples.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../../docs/classes/use-rust-go-or-c.md', import.meta.url), 'utf8')
 const workload = 'words'
 
 function build(language: string, directory: string): string {

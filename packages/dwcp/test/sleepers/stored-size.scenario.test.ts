@@ -1,4 +1,4 @@
-// How much of a shard 600 objects with 12 MB of random bytes take. docs/reference/shard-sizes.md states the figures.
+// How much of a shard 600 objects with 12 MB of random bytes take. docs/internals/classes.md states the figures.
 import { decodeResult, encodeCall } from '@dwcp/program/internal/wire'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'

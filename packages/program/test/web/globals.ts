@@ -1,4 +1,4 @@
-// Every global of a program, and those of Node that it lacks. docs/reference/web-apis.md names the same.
+// Every global of a program, and those of Node that it lacks. docs/classes/use-libraries.md names the same.
 const words = (text: string): string[] => text.trim().split(/\s+/)
 
 export const LANGUAGE: string[] = words(`

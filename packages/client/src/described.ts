@@ -178,7 +178,7 @@ export interface ImageStatus {
   /** `disk` is the number by which `grow-disk` knows a volume. `path` is empty if the version that runs does not mount it. */ readonly volumes: ReadonlyArray<{ readonly name: string; readonly path: string; readonly disk: number; readonly sizeBytes: number }>
 }
 
-/** An order that goes on without its caller, or an incident (docs/reference/jobs.md). */
+/** An order that goes on without its caller, or an incident (docs/operating/follow-jobs.md). */
 // biome-ignore format: it is generated
 export interface Job {
   readonly id: string

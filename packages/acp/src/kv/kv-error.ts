@@ -15,7 +15,7 @@ import { DwcpError } from '@dwcp/interface'
  * - `ERR_KV_MALFORMED`: these bytes are no command, query, reply or backup of this version.
  * - `ERR_KV_OVERLAP`: a transaction would write one key twice; split it.
  * - `ERR_KV_RESTORE_REPLACED`: another restore began after this one; nothing of this one was kept.
- * - `ERR_KV_UNSUPPORTED`: this is not available over etcd; see docs/reference/store.md.
+ * - `ERR_KV_UNSUPPORTED`: this is not available over etcd; see docs/operating/use-the-store.md.
  */
 export type KvErrorCode = (typeof CODES)[number]
 

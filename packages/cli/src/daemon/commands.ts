@@ -68,7 +68,7 @@ export function addNodeCommands(program: Command): void {
   addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(nodeFlags(program.command('run'))))))
     .summary('run a program or a container image on a node in the foreground')
     .description(
-      'Starts a node in the foreground and runs a program on it. The program is a class in a .ts or .js file (docs/guides/programs.md explains how to write one), a .wasm module, or one of hash-chain, kv, simulation.',
+      'Starts a node in the foreground and runs a program on it. The program is a class in a .ts or .js file (docs/classes/write-a-class.md explains how to write one), a .wasm module, or one of hash-chain, kv, simulation.',
     )
     .argument('[file...]', 'the program; with --image, a command in the place of the image’s own, after --')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program)')

@@ -41,7 +41,7 @@ export function watchSplits({ clock, group, recoveries, view }: SplitParts): Fin
       .filter(([, { firstMs, lastMs }]) => lastMs - firstMs >= GRACE_MS)
       .map(([node, { what }]) => ({
         kind: 'split',
-        message: `${node} ${what}, so workloads may run twice: stop the hosts of one side (docs/guides/recovery.md)`,
+        message: `${node} ${what}, so workloads may run twice: stop the hosts of one side (docs/operating/recover-a-cluster.md)`,
       }))
   }
 }

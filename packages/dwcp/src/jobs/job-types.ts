@@ -14,7 +14,7 @@ export type JobKind = (typeof JOB_KINDS)[number]
  */
 export type JobState = (typeof JOB_STATES)[number]
 
-/** An order that goes on without its caller, or an incident (docs/reference/jobs.md). */
+/** An order that goes on without its caller, or an incident (docs/operating/follow-jobs.md). */
 export interface Job {
   readonly id: string
   readonly kind: JobKind

@@ -8,12 +8,12 @@ export interface KindOptions {
   /** The options of the driver of WebAssembly programs, which every node has. */
   readonly wasm?: WasmDriverOptions
   /**
-   * The folder with the definitions of virtual machines, such as `db.json` (docs/guides/machines.md). Their disks are kept in `machines`
+   * The folder with the definitions of virtual machines, such as `db.json` (docs/machines/README.md). Their disks are kept in `machines`
    * of the data directory. @defaultValue the node runs no machines, and accepts none
    */
   readonly machines?: string
   /**
-   * The bridges of this host that machines may be on, such as `br0` (docs/reference/bridges.md). Whoever may deploy can put a guest on their
+   * The bridges of this host that machines may be on, such as `br0` (docs/machines/put-a-machine-on-your-lan.md). Whoever may deploy can put a guest on their
    * networks. @defaultValue none
    */
   readonly allowBridge?: readonly string[]

@@ -16,7 +16,7 @@ export interface RunSpec {
 }
 
 /**
- * What defines a machine that has no file (docs/guides/machines.md). One that exists keeps what these leave out. If it is on, they wait
+ * What defines a machine that has no file (docs/machines/README.md). One that exists keeps what these leave out. If it is on, they wait
  * for its next start.
  */
 export interface MachineOptions {
@@ -59,7 +59,7 @@ export interface MachineSpec extends MachineOptions {
   readonly expectedUid?: string
 }
 
-/** A container image, which runs as a virtual machine (docs/guides/images.md). The options of `run` give its `id` and its `env`. */
+/** A container image, which runs as a virtual machine (docs/machines/run-a-container-image.md). The options of `run` give its `id` and its `env`. */
 export interface ImageSpec extends Pick<MachineSpec, 'useDisks'>, Pick<ImageUpgradeOptions, 'health' | 'label' | 'replacesEnv'> {
   /** The tar file of `docker save` or of an OCI layout. `openImage` of `@dwcp/core/machines` makes it from a path. */
   readonly image: Uint8Array | WorkloadImage

@@ -8,7 +8,7 @@ export interface DrainOptions {
   readonly only?: 'durable' | 'copies'
   /**
    * Moves nothing, and leaves the node open. It compares the copies of each running machine and prepares its move, so that a drain soon
-   * after only switches over (docs/reference/prepared-moves.md). @defaultValue false
+   * after only switches over (docs/machines/move-a-machine.md). @defaultValue false
    */
   readonly prepare?: boolean
   /**

@@ -72,7 +72,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    */
   readonly advertise?: Address | string
   /**
-   * Whether nodes and clients may reach hidden nodes through this one (docs/guides/anywhere.md). It needs `tls`. A node that is no relay
+   * Whether nodes and clients may reach hidden nodes through this one (docs/operating/add-a-node-behind-nat.md). It needs `tls`. A node that is no relay
    * can still be reached through relays itself.
    * @defaultValue true
    */
@@ -86,7 +86,7 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   /** Forces the class of every link instead of measuring it. @defaultValue 'auto' */
   readonly mode?: NetworkMode | 'auto'
   /**
-   * What may carry memory and other objects to peers of the trusted domain, best first (docs/guides/rdma.md). TCP does where none of these
+   * What may carry memory and other objects to peers of the trusted domain, best first (docs/machines/use-rdma.md). TCP does where none of these
    * works, and `[]` leaves everything to it. @defaultValue ['shared-memory', 'rdma']
    */
   readonly carriers?: readonly DirectCarrierKind[]
@@ -140,8 +140,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly stateBytes?: number
   /**
    * Makes the node a member of a replicated group, which keeps one log and a key-value store (docs/internals/consensus.md,
-   * docs/reference/store.md). Under Raft its members must be of the trusted domain, under PBFT they need not
-   * (docs/guides/pbft.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
+   * docs/operating/use-the-store.md). Under Raft its members must be of the trusted domain, under PBFT they need not
+   * (docs/operating/tolerate-untrusted-members.md). Without `trust`, everyone who can connect is of that domain. @defaultValue none
    */
   readonly group?: NodeGroupOptions
   /** Says which peers have a right. @defaultValue as in docs/reference/node-operations.md */
@@ -183,11 +183,11 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   readonly fleet: NodeFleet
   /** All that the command and the dashboard can ask of this node, including its health. */
   readonly operations: NodeOperations
-  /** The settings and secrets of classes (docs/guides/settings.md). */
+  /** The settings and secrets of classes (docs/classes/configure-a-class.md). */
   readonly env: NodeEnv
-  /** What the administrators of its group have declared about tenants and residence (docs/guides/tenants.md). */
+  /** What the administrators of its group have declared about tenants and residence (docs/operating/add-tenants.md). */
   readonly rules: NodeRules
-  /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
+  /** A store for the application that all nodes of the fleet share (docs/operating/share-state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */
   readonly group: Group
@@ -207,7 +207,7 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   workload(id: WorkloadId): NodeWorkload | undefined
   /**
    * Only prepares the move of a machine that runs here, and resolves when `to` has its memory. That standby is kept current for
-   * `limits.standbyMs`, and a `migrate` to that node then only switches over (docs/reference/prepared-moves.md).
+   * `limits.standbyMs`, and a `migrate` to that node then only switches over (docs/machines/move-a-machine.md).
    * @throws `ERR_MIGRATION_UNSUPPORTED` for other workloads, `ERR_MACHINE_STATE` while it stands still or is busy; otherwise as a move.
    */
   migrate(workload: WorkloadId, to: NodeId | Address, options: PrepareOptions): Promise<FleetMigrationReport>

@@ -112,7 +112,7 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
   readonly needsOneWorkload?: boolean
   /** Says what the call would destroy, and refuses what `handle` would. With it, the operation has the argument `dryRun`. */
   preview?(args: Args, call: OperationCall): Promise<readonly string[] | Omit<DryRun, 'isDryRun'>>
-  /** Makes each call a job (docs/reference/jobs.md), and adds the argument `key`. Its result must be an object. @defaultValue none is */
+  /** Makes each call a job (docs/operating/follow-jobs.md), and adds the argument `key`. Its result must be an object. @defaultValue none is */
   readonly job?: { readonly kind: JobKind }
   readonly result: OperationSchema<Result>
   /** What it gives to `emit` and `send`, for the types of clients. @defaultValue it sends no events */

@@ -59,7 +59,7 @@ const SurveySchema: v.GenericSchema<unknown, Survey> = v.object({
 })
 const BY_HAND = 'begin another group with --successor-of, as docs/internals/consensus.md describes'
 const ANEW =
-  'if all have lost their data, start one node with --group and a new --cluster, add the others, and restore a backup (docs/guides/recovery.md)'
+  'if all have lost their data, start one node with --group and a new --cluster, add the others, and restore a backup (docs/operating/recover-a-cluster.md)'
 
 /** The operations with which a group goes on without members that are lost. */
 export const RECOVERY_OPERATIONS: Operations = {

@@ -2,7 +2,7 @@ import type { Address, EndCause, HostedWorkload, ImageStatus, NodeId, WorkloadId
 import type { MigrationPhase } from '@dwcp/migration'
 import type { DurableStatus } from './durable-types.js'
 
-/** All values of `status`, the most urgent first. docs/reference/states.md says what each means, and what to do. */
+/** All values of `status`, the most urgent first. docs/operating/check-a-workload.md says what each means, and what to do. */
 export const WORKLOAD_STATUSES = [
   'lost',
   'failed',

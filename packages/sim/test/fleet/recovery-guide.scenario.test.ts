@@ -1,4 +1,4 @@
-// The ways of docs/guides/recovery.md that the test of the manual does not go.
+// The ways of docs/operating/recover-a-cluster.md that the test of the manual does not go.
 import { expect } from 'vitest'
 import { Application, type Caller } from '../../src/fleet/application.ts'
 import type { Fleet } from '../../src/fleet/fleet.ts'

@@ -1,4 +1,4 @@
-// What an export makes of a value, wherever it has read it. docs/reference/exports.md lists the forms.
+// What an export makes of a value, wherever it has read it. docs/internals/object-exports.md lists the forms.
 
 /** A value as JSON has it. A container is read only while it is written, so its size takes no memory and its depth no stack. */
 export type Value = string | number | boolean | null | Container

@@ -21,7 +21,7 @@ export function addKubeCommand(program: Command): void {
   const kube = program
     .command('kube')
     .summary('run in Kubernetes, and advise its scheduler')
-    .description('The commands that the Helm chart starts (docs/guides/kubernetes.md).')
+    .description('The commands that the Helm chart starts (docs/operating/deploy-on-kubernetes-or-aws.md).')
   nodeFlags(kube.command('node'))
     .description(
       'Runs a node in a pod, as "dwcp node" does. The first name of --group makes the authority, and the other pods join by tokens that pass through a Secret. A pod that is not in --group waits for "dwcp cluster add".',

@@ -31,7 +31,7 @@ export function addSpecCommands(program: Command): void {
     .description(
       'Stores the specs of a file, and uploads their programs. The control loop of the group then makes them true. One mistake refuses the whole file.',
     )
-    .argument('<file>', 'specs in YAML or JSON (docs/guides/control-plane.md); - reads the standard input')
+    .argument('<file>', 'specs in YAML or JSON (docs/operating/declare-workloads.md); - reads the standard input')
     .option('--dry-run', 'only print what would change, and what the loop would do')
     .option('--retry', 'let the loop try again where it has halted or given up')
     .action(apply)

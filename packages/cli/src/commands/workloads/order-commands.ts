@@ -28,7 +28,7 @@ export function addOrderCommands(program: Command): void {
   addImageUpgradeFlags(addEnvFlags(addDirectoryFlag(program.command('upgrade'))))
     .summary('replace the program of a durable workload, or the image of a machine')
     .description(
-      'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/guides/upgrades.md explains how). If that fails, the old one keeps running. For a class, the command prints what was kept, added, dropped and ended. With --image, the machine of a container image reboots into that version with its volumes, and is rolled back unless the version proves healthy.',
+      'Replaces the program of a running durable workload. The old program hands its state to the new one (docs/classes/upgrade-a-class.md explains how). If that fails, the old one keeps running. For a class, the command prints what was kept, added, dropped and ended. With --image, the machine of a container image reboots into that version with its volumes, and is rolled back unless the version proves healthy.',
     )
     .argument('<workload>')
     .argument('[file...]', 'the new program: a class in a .ts or .js file, or a .wasm module; with --image, its command')

@@ -17,7 +17,7 @@ export interface ImageCase {
   readonly end?: string
   /** What the output must have, so that the two do not agree on nothing. */
   readonly shows?: readonly string[]
-  /** The lines that only one of the two prints. docs/reference/images.md has each of these differences, or Docker does as DWCP. */
+  /** The lines that only one of the two prints. docs/machines/options.md has each of these differences, or Docker does as DWCP. */
   readonly only?: { readonly podman: readonly string[]; readonly dwcp: readonly string[] }
 }
 

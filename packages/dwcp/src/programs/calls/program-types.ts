@@ -99,7 +99,7 @@ export type Remote<Class> = {
 /** The options of all calls through one {@link Remote}. */
 export type RemoteOptions = Omit<WorkloadRequestOptions, 'caller'>
 
-/** Calls the programs that were built from classes (docs/guides/programs.md). */
+/** Calls the programs that were built from classes (docs/classes/write-a-class.md). */
 export interface ProgramClient {
   /**
    * Gives the main object of a program, or the one of that name. It costs no request, so make one for each set of options. Calls are

@@ -1,4 +1,4 @@
-// What docs/reference/exports.md promises for a value, made from that value in Node.
+// What docs/internals/object-exports.md promises for a value, made from that value in Node.
 import type { Line } from '../exports.ts'
 import { kindOf, type Loose } from './drawn-values.ts'
 

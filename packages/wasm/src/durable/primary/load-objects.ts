@@ -25,7 +25,7 @@ export interface LoadObjectsOptions extends Pick<WasmDriverOptions, 'workerFile'
 /** The objects of one checkpoint. It holds a thread and a scratch file until it is disposed of. */
 export interface LoadedObjects extends AsyncDisposable {
   readonly module: Uint8Array
-  /** Gives the next piece of the lines of docs/reference/exports.md, or undefined at their end. A piece may end inside a line. */
+  /** Gives the next piece of the lines of docs/internals/object-exports.md, or undefined at their end. A piece may end inside a line. */
   read(): Promise<string | undefined>
 }
 

@@ -1,5 +1,6 @@
 // The file `admissions`, to which new members are appended so that `trust` need not be rewritten for each. It can only add members whom
-// `trust` does not mention, so a program that does not read it trusts fewer nodes, and never more. The format is in docs/internals/wire/trust.md.
+// `trust` does not mention, so a program that does not read it trusts fewer nodes, and never more. The format is in
+// docs/internals/wire/trust.md.
 
 import { join } from 'node:path'
 import * as v from 'valibot'

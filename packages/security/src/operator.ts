@@ -169,7 +169,7 @@ export async function rotateAuthority(directory: string, given: RecordOptions = 
     if (lacksAuthorityKey(authority, trust))
       throw securityError(
         'ERR_SECURITY_MISSING',
-        'another machine has a newer key of the authority: rotate there, or run "dwcp trust share" there first. If it is lost, restore the authority from a backup that was taken after its rotation, or else create a new one (docs/operating/recover-a-cluster.md)',
+        'another machine has a newer key of the authority: rotate there, or run "dwcp trust share" there first. If it is lost, restore the authority from a backup that was taken after its rotation, or else create a new one (docs/operating/replace-a-host.md)',
       )
     const statements = await authority.rotate()
     await trust.accept(statements)

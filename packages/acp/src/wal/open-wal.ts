@@ -27,8 +27,8 @@ const SEGMENT_BYTES = 16 << 20
 const LOCKED: WalErrorCode = 'ERR_ACP_WAL_LOCKED'
 
 /**
- * Opens the write-ahead log of many groups, in files of `directory`. The format is in docs/internals/wire/wal.md. Everything that waits while one
- * batch is written goes into the next one, with one fsync for all. An open log keeps the process alive.
+ * Opens the write-ahead log of many groups, in files of `directory`. The format is in docs/internals/wire/wal.md. Everything that waits
+ * while one batch is written goes into the next one, with one fsync for all. An open log keeps the process alive.
  *
  * @throws `ERR_ACP_WAL_LOCKED`, and errors of the file system
  */

@@ -9,8 +9,8 @@ export const AS_SEEN: Deal = (id, connections) => (id === 0 ? connections - 1 : 
 export const IN_TURN: Deal = (id, connections) => id % connections
 
 /**
- * A v1 sender that follows docs/internals/wire/v1-amst.md and does not use the code under test. It opens all connections, sends one object after the
- * other on them, and gets no answers.
+ * A v1 sender that follows docs/internals/wire/v1-amst.md and does not use the code under test. It opens all connections, sends one object
+ * after the other on them, and gets no answers.
  */
 export class V1Sender {
   readonly sockets: readonly Socket[]

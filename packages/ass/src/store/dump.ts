@@ -1,4 +1,5 @@
-// The values of a fleet's state without their history and signatures, so that another fleet can take them. docs/internals/wire/backup.md has the bytes.
+// The values of a fleet's state without their history and signatures, so that another fleet can take them. docs/internals/wire/backup.md
+// has the bytes.
 import { hash } from 'node:crypto'
 import { ByteWriter } from '@dwcp/base'
 import { readerOf } from '../crdt/reading.js'

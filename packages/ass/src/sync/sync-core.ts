@@ -31,7 +31,10 @@ const ALL_IN_VIEW = 8
  */
 const QUIET = { afterRounds: 8, stride: 6 }
 
-/** The protocol by which replicas become equal (docs/internals/wire/state-sync.md). Time, randomness, the network and the disk come from the host. */
+/**
+ * The protocol by which replicas become equal (docs/internals/wire/state-sync.md). Time, randomness, the network and the disk come from the
+ * host.
+ */
 export class SyncCore implements Disposable {
   readonly heartbeats: Heartbeats
   readonly #self: NodeId

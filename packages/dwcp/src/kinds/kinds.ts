@@ -13,8 +13,8 @@ export interface KindOptions {
    */
   readonly machines?: string
   /**
-   * The bridges of this host that machines may be on, such as `br0` (docs/machines/put-a-machine-on-your-lan.md). Whoever may deploy can put a guest on their
-   * networks. @defaultValue none
+   * The bridges of this host that machines may be on, such as `br0` (docs/machines/put-a-machine-on-your-lan.md). Whoever may deploy can
+   * put a guest on their networks. @defaultValue none
    */
   readonly allowBridge?: readonly string[]
   /**

@@ -59,7 +59,10 @@ export interface MachineSpec extends MachineOptions {
   readonly expectedUid?: string
 }
 
-/** A container image, which runs as a virtual machine (docs/machines/run-a-container-image.md). The options of `run` give its `id` and its `env`. */
+/**
+ * A container image, which runs as a virtual machine (docs/machines/run-a-container-image.md). The options of `run` give its `id` and its
+ * `env`.
+ */
 export interface ImageSpec extends Pick<MachineSpec, 'useDisks'>, Pick<ImageUpgradeOptions, 'health' | 'label' | 'replacesEnv'> {
   /** The tar file of `docker save` or of an OCI layout. `openImage` of `@dwcp/core/machines` makes it from a path. */
   readonly image: Uint8Array | WorkloadImage

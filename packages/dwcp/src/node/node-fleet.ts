@@ -407,7 +407,7 @@ function whyOutside(group: Group, view: FleetView): string | undefined {
   const leader = members.find((member) => view.membersLedBy(member)?.includes(group.id) === false)
   // A first host that has begun the group again publishes the same as a leader that has removed all others.
   if (leader !== undefined && members.includes(group.id) && view.membersLedBy(leader)?.length === 1)
-    return `${leader} leads a group of its own: either it has lost its data and begun a second one (docs/operating/recover-a-cluster.md), or all other members were removed`
+    return `${leader} leads a group of its own: either it has lost its data and begun a second one (docs/operating/replace-a-host.md), or all other members were removed`
   return (
     leader &&
     `this node was removed from the group that ${leader} leads, or is not added yet: stop it, or run "dwcp cluster add ${group.id}" there`

@@ -72,8 +72,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    */
   readonly advertise?: Address | string
   /**
-   * Whether nodes and clients may reach hidden nodes through this one (docs/operating/add-a-node-behind-nat.md). It needs `tls`. A node that is no relay
-   * can still be reached through relays itself.
+   * Whether nodes and clients may reach hidden nodes through this one (docs/operating/add-a-node-behind-nat.md). It needs `tls`. A node
+   * that is no relay can still be reached through relays itself.
    * @defaultValue true
    */
   readonly relay?: boolean
@@ -86,8 +86,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   /** Forces the class of every link instead of measuring it. @defaultValue 'auto' */
   readonly mode?: NetworkMode | 'auto'
   /**
-   * What may carry memory and other objects to peers of the trusted domain, best first (docs/machines/use-rdma.md). TCP does where none of these
-   * works, and `[]` leaves everything to it. @defaultValue ['shared-memory', 'rdma']
+   * What may carry memory and other objects to peers of the trusted domain, best first (docs/machines/use-rdma.md). TCP does where none of
+   * these works, and `[]` leaves everything to it. @defaultValue ['shared-memory', 'rdma']
    */
   readonly carriers?: readonly DirectCarrierKind[]
   /** The path of the flags file (JSON), which is read again when it changes. */

@@ -198,7 +198,7 @@ const isBelieved = (group: Group, { domain, nodeId }: Principal): boolean =>
 
 const RETURNED = 'a member that was given up is back, and is told so: whatever it has answered since the recovery is lost'
 const REMOVED =
-  'was removed from its group, and its key is revoked. Disable its service. To reuse this host, move the directories of the node and of its identity away, and add it as a new host (docs/operating/recover-a-cluster.md)'
+  'was removed from its group, and its key is revoked. Disable its service. To reuse this host, move the directories of the node and of its identity away, and add it as a new host (docs/operating/replace-a-host.md)'
 
 const whyLeftOut = ({ dataDirectory }: NodeOptions): string =>
   `was given up as lost when its group was recovered, and would run workloads twice. Its copies stay in ${dataDirectory}: keep that directory if it may have the last copy of a workload (docs/operating/recover-a-cluster.md). To add this host again, start it with an empty directory and --group -, and with a new identity if its key is revoked`

@@ -9,8 +9,8 @@ export interface RunOptions {
   readonly id?: WorkloadId
   readonly seed?: number
   /**
-   * Lets the workload outlive its node (docs/classes/make-a-class-durable.md). If a durable workload with this `id` and this program exists, on any
-   * node, `run` returns its status and changes nothing. For a machine see docs/machines/make-a-machine-durable.md.
+   * Lets the workload outlive its node (docs/classes/make-a-class-durable.md). If a durable workload with this `id` and this program
+   * exists, on any node, `run` returns its status and changes nothing. For a machine see docs/machines/make-a-machine-durable.md.
    * @defaultValue false, except for a machine that was durable when it last ran
    */
   readonly durable?: boolean | DurableOptions

@@ -1,4 +1,5 @@
-// What the source of a hand-over says to its target. Each message is an object, whose receipt is the answer (docs/internals/wire/handover.md).
+// What the source of a hand-over says to its target. Each message is an object, whose receipt is the answer
+// (docs/internals/wire/handover.md).
 import { ByteReader, ByteWriter, LinkedAbort, readStreamLimited } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
 import type { DurableOptions, FleetMigrationReport } from '@dwcp/core'

@@ -55,8 +55,8 @@ const REFUSED = [401, 403, 429]
 const refusals = channel('dwcp:refusal')
 
 /**
- * Serves the operations of a node and calls to the workloads of its fleet over HTTP (docs/operating/call-the-api.md). Callers show a token that
- * {@link addTokenOperations} has made, or one of `oidc`. Beyond loopback it needs `tls`.
+ * Serves the operations of a node and calls to the workloads of its fleet over HTTP (docs/operating/call-the-api.md). Callers show a token
+ * that {@link addTokenOperations} has made, or one of `oidc`. Beyond loopback it needs `tls`.
  *
  * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
  */

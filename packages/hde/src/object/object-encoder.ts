@@ -59,8 +59,8 @@ export interface ObjectEncoder {
     options?: { readonly signal?: AbortSignal },
   ): Promise<ChunkHave>
   /**
-   * Encodes an object into frames for `createDecoder`. docs/internals/wire describes them (delta.md, chunks.md, dictionaries.md, objects.md). Of a
-   * long object, at most a block of 128 MiB and a window of 256 MiB of its base are in memory at a time.
+   * Encodes an object into frames for `createDecoder`. docs/internals/wire describes them (delta.md, chunks.md, dictionaries.md,
+   * objects.md). Of a long object, at most a block of 128 MiB and a window of 256 MiB of its base are in memory at a time.
    *
    * For a page set, `base` and `baseline` are an older version of the whole object, of any length. Documents bring their former versions
    * themselves. The decoder must be told to expect either of the two, by its option `as`.

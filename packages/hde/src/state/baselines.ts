@@ -16,8 +16,8 @@ interface Baseline {
 
 /**
  * Keeps images under their digests, within a limit of bytes and a number for each workload. Pages that several images share count once.
- * The baseline of least value is evicted first, as in docs/internals/wire/chunks.md. Its value is uses × bytes / unshared bytes, plus the value of
- * the last evicted baseline at the time of its last use (GreedyDual-Size with frequency, Cherkasova 1998).
+ * The baseline of least value is evicted first, as in docs/internals/wire/chunks.md. Its value is uses × bytes / unshared bytes, plus the
+ * value of the last evicted baseline at the time of its last use (GreedyDual-Size with frequency, Cherkasova 1998).
  */
 export class Baselines {
   readonly #limitBytes: number

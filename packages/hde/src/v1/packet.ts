@@ -57,9 +57,9 @@ const DEFAULT_OBJECT_BYTES = 1024 ** 3
 const TRANSFER_LIMIT_BYTES = 2 ** 32 - 1
 
 /**
- * Encodes an object as a packet for v1 nodes (`docs/internals/wire/v1-hde.md`), without loss at every tier. If this host has no zstd encoder, the
- * bytes are sent uncompressed, in a frame that every zstd decoder reads. `object` and the baseline are borrowed until the promise settles
- * and must not change. The delta and the packet take memory in proportion to `object`.
+ * Encodes an object as a packet for v1 nodes (`docs/internals/wire/v1-hde.md`), without loss at every tier. If this host has no zstd
+ * encoder, the bytes are sent uncompressed, in a frame that every zstd decoder reads. `object` and the baseline are borrowed until the
+ * promise settles and must not change. The delta and the packet take memory in proportion to `object`.
  *
  * @throws `ERR_HDE_LIMIT` if the packet is longer than `packetBytes`; `ERR_NATIVE_OUT_OF_MEMORY`; `RangeError` and `TypeError` for
  * invalid arguments.

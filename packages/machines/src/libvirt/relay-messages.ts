@@ -1,4 +1,5 @@
-// What the relays of two nodes tell each other (docs/internals/wire/machines.md). No message has a path: each end makes its own from the token.
+// What the relays of two nodes tell each other (docs/internals/wire/machines.md). No message has a path: each end makes its own from the
+// token.
 import { join } from 'node:path'
 import { Count, DigestSchema, frameHeader, Name, parserOf } from '@dwcp/base/moves'
 import type { Digest, Parser } from '@dwcp/interface/internal'

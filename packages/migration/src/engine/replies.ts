@@ -1,4 +1,5 @@
-// The replies of the target's driver to the source's export. They travel in a transport object of their own: docs/internals/wire/migration.md.
+// The replies of the target's driver to the source's export. They travel in a transport object of their own:
+// docs/internals/wire/migration.md.
 
 import { AsyncQueue, LinkedAbort, onAbort, untilAborted } from '@dwcp/base'
 import { frameHeader, readFrames } from '@dwcp/base/moves'

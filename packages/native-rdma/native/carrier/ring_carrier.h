@@ -10,8 +10,8 @@
 
 namespace dwcp {
 
-// The memory into which the peer writes (docs/internals/wire/carriers.md). The peer can change all of it at any time, so each counter is read once
-// and checked, and bytes are copied out before anybody looks at them.
+// The memory into which the peer writes (docs/internals/wire/carriers.md). The peer can change all of it at any time, so each counter is
+// read once and checked, and bytes are copied out before anybody looks at them.
 struct Inbox {
   static constexpr size_t kRingBytes = 2 << 20;
   // This bit of `delivered` says that nothing more follows.

@@ -11,8 +11,8 @@ Outcome Match(Bytes target, Bytes base, int64_t position, int effort);
 // Rebuilds the target, which has exactly `length` bytes, from its script and the base. Every length and reference of the script is checked.
 Outcome Apply(Bytes script, Bytes base, int64_t position, uint64_t length);
 
-// Returns the parts of the base that no copy takes, as docs/internals/wire/delta.md says under "Reference". Only the operations of the script are
-// read. `length` is that of the target.
+// Returns the parts of the base that no copy takes, as docs/internals/wire/delta.md says under "Reference". Only the operations of the
+// script are read. `length` is that of the target.
 Outcome Reference(Bytes script, Bytes base, int64_t position, uint64_t length, uint64_t literal_bytes);
 
 }  // namespace dwcp

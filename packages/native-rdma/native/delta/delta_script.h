@@ -7,7 +7,8 @@
 
 namespace dwcp {
 
-// These are the streams of a delta script, in the order of docs/internals/wire/delta.md. The lengths of all streams come first, with 8 bytes each.
+// These are the streams of a delta script, in the order of docs/internals/wire/delta.md. The lengths of all streams come first, with 8
+// bytes each.
 enum ScriptStream { kLiteralLengths, kCopyLengths, kShifts, kPatchGaps, kPatchValues, kLiterals, kScriptStreams };
 constexpr size_t kScriptHeaderBytes = kScriptStreams * 8;
 constexpr size_t kPatchBytes = 4;

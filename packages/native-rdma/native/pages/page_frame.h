@@ -12,8 +12,8 @@
 
 namespace dwcp {
 
-// What a frame says about pages (docs/internals/wire/hde.md § pages). All numbers come from a peer. The caller must have checked that page numbers
-// are ascending and within the region, and that there are as many references and sources as the outcomes ask for.
+// What a frame says about pages (docs/internals/wire/hde.md § pages). All numbers come from a peer. The caller must have checked that page
+// numbers are ascending and within the region, and that there are as many references and sources as the outcomes ask for.
 struct PageFrame {
   size_t region;
   size_t page_bytes;

@@ -5,8 +5,8 @@
 #include "../stream/aes_gcm.h"
 #include "batch.h"
 
-// A frame may refer to a page of the receiver's disks instead of carrying it: docs/internals/wire/lacking.md. The reference has the page's place, and
-// its name. A name is a GMAC under a secret key, so a guest cannot make one page stand for another.
+// A frame may refer to a page of the receiver's disks instead of carrying it: docs/internals/wire/lacking.md. The reference has the page's
+// place, and its name. A name is a GMAC under a secret key, so a guest cannot make one page stand for another.
 namespace dwcp {
 
 // Has the key of one pipe. All threads may use it at once.

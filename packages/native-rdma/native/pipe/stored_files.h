@@ -2,7 +2,8 @@
 
 #include "batch.h"
 
-// What the files of backups need: digests of their bytes, and the records of a machine's archive. docs/internals/wire/backup.md has the formats.
+// What the files of backups need: digests of their bytes, and the records of a machine's archive. docs/internals/wire/backup.md has the
+// formats.
 namespace dwcp {
 
 // The values are the indexes of `ALGORITHMS` in src/pipe/stored-files.ts.

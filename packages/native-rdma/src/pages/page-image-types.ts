@@ -132,8 +132,8 @@ export interface PageBatch {
 }
 
 /**
- * A received frame of pages with its decoded head. All numbers are those of docs/internals/wire/hde.md. The caller has checked that the pages are
- * ascending and within the region, and that there are as many references and sources as the frame says. @public
+ * A received frame of pages with its decoded head. All numbers are those of docs/internals/wire/hde.md. The caller has checked that the
+ * pages are ascending and within the region, and that there are as many references and sources as the frame says. @public
  */
 export interface PageFrame {
   readonly region: number

@@ -1,5 +1,5 @@
-// All that a shard of sleeping objects has. docs/internals/wire/sleepers.md lists its tables. A replay must arrive at the same bytes, so whatever
-// decides them is a part of the format.
+// All that a shard of sleeping objects has. docs/internals/wire/sleepers.md lists its tables. A replay must arrive at the same bytes, so
+// whatever decides them is a part of the format.
 import type { LaterRules } from './later-rules.js'
 import type { PagedMemory } from './paged-memory.js'
 import { MAX_ENTRY_BYTES, Tree } from './tree.js'

@@ -1,4 +1,5 @@
-// The messages of PBFT (Castro and Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999). docs/internals/wire/pbft.md describes each byte.
+// The messages of PBFT (Castro and Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999). docs/internals/wire/pbft.md describes each
+// byte.
 import type { MemberId } from '../../raft/quorum.js'
 import type { PbftConfiguration } from './configuration.js'
 

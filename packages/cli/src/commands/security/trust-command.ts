@@ -226,7 +226,7 @@ async function share(who: string, flags: IdentityFlag, { output }: Command): Pro
 const PASS_ON = 'A node that runs here tells the others. If none does, give this signed statement to "dwcp trust add" on another host:'
 
 const findAuthority = (directory: string): string =>
-  `Run this on a host that does. If those are lost, take it from a backup: dwcp backup restore --from PLACE --identity ${directory} --passphrase-file FILE (docs/operating/recover-a-cluster.md)`
+  `Run this on a host that does. If those are lost, take it from a backup: dwcp backup restore --from PLACE --identity ${directory} --passphrase-file FILE (docs/operating/replace-a-host.md)`
 
 /** A node must not be admitted by a command that then fails to write its bundle. */
 async function requireWritable(path: string): Promise<void> {

@@ -31,9 +31,9 @@ const THROTTLED_BYTES = 1 << 20
 const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }), { remaining: 0 }) })
 
 /**
- * Yields a running machine as docs/internals/wire/machines.md describes it. QEMU makes pass after pass over the memory, as fast as this reads, and
- * each pass ends a round. QEMU is kept from the switchover for as long as the guest runs. A QEMU that cannot be held so stops an idle guest
- * by itself.
+ * Yields a running machine as docs/internals/wire/machines.md describes it. QEMU makes pass after pass over the memory, as fast as this
+ * reads, and each pass ends a round. QEMU is kept from the switchover for as long as the guest runs. A QEMU that cannot be held so stops an
+ * idle guest by itself.
  */
 export async function* exportMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
   for await (const chunk of readMachine(parts, control)) yield* parts.pages.pass(chunk)

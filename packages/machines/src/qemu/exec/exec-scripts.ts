@@ -1,4 +1,5 @@
-// What the agent runs for one command of `exec` (docs/internals/wire/exec.md). The node brings these scripts, so they can change with its version.
+// What the agent runs for one command of `exec` (docs/internals/wire/exec.md). The node brings these scripts, so they can change with its
+// version.
 import { machineError } from '../../errors.js'
 import { AGENT_FOLDER } from './agent.js'
 import { becomeProgram, enterImage, FIND_USER, INSIDE, quoted } from './enter-image.js'

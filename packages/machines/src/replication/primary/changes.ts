@@ -1,4 +1,5 @@
-// What the owner of a durable machine sends to its replicas, and what they write to their journals: docs/internals/wire/durable-machines.md.
+// What the owner of a durable machine sends to its replicas, and what they write to their journals:
+// docs/internals/wire/durable-machines.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { protocolError } from '@dwcp/base/moves'
 import type { LogPosition } from '@dwcp/interface'

@@ -79,10 +79,10 @@ export class Branch {
     return head.isLagging || head.report.isHidden ? named : []
   }
 
-  /** A head that is being sent a snapshot keeps its place unless the other is ahead, or each in turn would be sent one. */
+  /** A head that only waits for a snapshot keeps its place unless the other is ahead, or each in turn would be sent one. */
   #isBetter({ commitIndex, from, isHidden }: Follow, head: FedProgress): boolean {
     if (!this.calls.has(from) || (isHidden && !head.report.isHidden)) return false
-    return head.snapshotIndex === 0 || commitIndex > head.report.commitIndex
+    return head.snapshotIndex === 0 || head.isSlow || commitIndex > head.report.commitIndex
   }
 
   /** The order of the hashes lets each leader find the same head, also after other learners have come and gone. */

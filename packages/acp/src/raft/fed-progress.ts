@@ -43,7 +43,11 @@ export class FedProgress {
   }
 
   get isLagging(): boolean {
-    return this.#lagBeats >= LAG_BEATS || this.#slowAnswers >= SLOW.answers
+    return this.#lagBeats >= LAG_BEATS || this.isSlow
+  }
+
+  get isSlow(): boolean {
+    return this.#slowAnswers >= SLOW.answers
   }
 
   take(report: Follow): void {

@@ -45,7 +45,7 @@ export class FedLearner {
     this.feederId = from
     this.#fedMs = this.#timer.nowMs
     feeder.assign(share)
-    feeder.dueIndex = dueIndex
+    feeder.dueIndex = Math.max(feeder.dueIndex, dueIndex)
     if (isBeat) feeder.beat()
     const hasReport = isBeat && (state.recoveryNumber !== undefined || feeder.silent.length + feeder.admissionNumbers.length > 0)
     if (isAsking || hasReport || state.commitIndex < commitIndex) this.#owe(from, round)

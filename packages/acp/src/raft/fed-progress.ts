@@ -79,7 +79,8 @@ export class FedProgress {
   sent(round: number, entries: readonly Entry[] | undefined, isFeeder: boolean): boolean {
     this.isFeedOwed = false
     if (entries) this.#inFlight = { round, bytes: entries.reduce((sum, entry) => sum + costOf(entry), 0) }
-    const isAsking = this.#inFlight !== undefined || this.#lagBeats > 0 || this.#quietBeats >= ASK_BEATS[isFeeder ? 'feeder' : 'learner']
+    const isInDoubt = this.#inFlight !== undefined || this.#lagBeats > 0 || this.#slowAnswers > 0
+    const isAsking = isInDoubt || this.#quietBeats >= ASK_BEATS[isFeeder ? 'feeder' : 'learner']
     if (isAsking) this.#question ??= { round, beats: 0 }
     return isAsking
   }

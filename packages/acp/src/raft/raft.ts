@@ -275,6 +275,17 @@ export class Raft {
     this.#log.compact(mark)
   }
 
+  /** Passes the entries up to `index` on to the learners that this member feeds, without waiting for the next batch. */
+  flush(index: Index): void {
+    const feeder = this.#activeFeeder
+    if (feeder) feeder.dueIndex = Math.max(feeder.dueIndex, index)
+  }
+
+  /** Whether a learner that this member feeds, and that keeps up, has yet to get the entry at `index`. */
+  owes(index: Index): boolean {
+    return this.#activeFeeder?.heads.some(({ isLagging, report }) => !isLagging && report.commitIndex < index) === true
+  }
+
   /** The term of the entry at `index`. Undefined if the log does not have it, or has it no more. */
   termAt(index: Index): Term | undefined {
     return this.#log.termAt(index)

@@ -39,7 +39,8 @@ export class RaftSnapshots {
 
   tick(nowMs: number): void {
     for (const [member, untilMs] of this.#receivers) if (nowMs >= untilMs) this.#giveUp(member)
-    if (this.#compactTo && this.#receivers.size === 0) {
+    // A feeder that lacked these entries would need the snapshot, and then all learners behind it.
+    if (this.#compactTo && this.#receivers.size === 0 && !this.#raft.owes(this.#compactTo.index)) {
       this.#raft.compact(this.#compactTo)
       this.#compactTo = undefined
     }
@@ -74,12 +75,15 @@ export class RaftSnapshots {
     const mark = this.#isLong(appliedIndex) ? this.#raft.markAt(appliedIndex) : undefined
     if (!mark) return
     this.#appliedBytes = 0
+    this.#raft.flush(mark.index)
     const isOverdue = this.#receivers.size > 0
     this.#host.snapshots.take(mark, {
       write: (snapshot) => this.#host.records.compact(snapshot),
       installed: () => {
-        if (isOverdue) this.#raft.compact(mark)
-        else this.#compactTo = mark
+        // The log waits for no more than one snapshot.
+        const overdue = isOverdue ? mark : this.#compactTo
+        if (overdue) this.#raft.compact(overdue)
+        this.#compactTo = isOverdue ? undefined : mark
       },
     })
   }

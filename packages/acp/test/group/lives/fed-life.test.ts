@@ -13,3 +13,7 @@ test('learners write and read while their feeders die, hang, lag and are cut off
   expect(Math.min(...courses.map(({ answered }) => answered))).toBeGreaterThan(50)
   expect(new Set(courses.flatMap(({ faults }) => faults)).size).toBeGreaterThan(3)
 })
+
+test('learners are admitted although the entries that admit them cause snapshots', { timeout: 60_000 }, async () => {
+  await expect(liveFed(8, { rounds: 0, snapshotEntries: 12 })).resolves.toMatchObject({ faults: [] })
+})

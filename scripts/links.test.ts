@@ -34,7 +34,9 @@ test('every folder and source file that a page names is there', () => {
 })
 
 test('code and text name no page of docs/ that is not there', () => {
-  const mentions = capture('git', ['grep', '-noE', String.raw`(^|[^/[:alnum:]])docs/[[:alnum:]/_-]+\.md`, '--', ':!benchmarks/results'])
+  // These scripts name pages of 3.4.0, and fail by themselves if one is missing there.
+  const leftOut = [':!benchmarks/results', ':!scripts/manual-pages.mjs', ':!scripts/manual.test.ts', ':!scripts/readmes.test.ts']
+  const mentions = capture('git', ['grep', '-noE', String.raw`(^|[^/[:alnum:]])docs/[[:alnum:]/_-]+\.md`, '--', ...leftOut])
   const missing = mentions.split('\n').filter((line) => {
     const [, name] = /(docs\/[\w/-]+\.md)$/.exec(line) ?? []
     return name !== undefined && !existsSync(join(root, name))

@@ -29,7 +29,9 @@ const todays = programsOf(
   'docs/start/move-a-program.md',
   publishable().map(({ folder }) => folder),
 )
-const frozen = programsOf(frozenPage, 'docs/start.md', frozenNames('packages')).filter((one) => !todays.some((other) => isDeepStrictEqual(one, other)))
+const frozen = programsOf(frozenPage, 'docs/start.md', frozenNames('packages')).filter(
+  (one) => !todays.some((other) => isDeepStrictEqual(one, other)),
+)
 const programs = [...todays, ...frozen.map((one) => ({ ...one, name: `${one.name} 3.4.0` }))]
 
 function run(code: string, files: Readonly<Record<string, string>>): { readonly status: number | null; readonly said: string } {

@@ -1,3 +1,4 @@
+import { onAbort } from '@dwcp/base'
 import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { GuestPause } from '../../qemu/guest/guest-pause.js'
@@ -62,7 +63,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
     if (phase === 'running') attention.abort(null)
   }
   qmp.events.on('MIGRATION_PASS', countPass)
-  signal.addEventListener('abort', () => qmp.events.off('MIGRATION_PASS', countPass))
+  onAbort(signal, () => qmp.events.off('MIGRATION_PASS', countPass))
   let isAtSwitch = false
   const atSwitch = qmp.migrationReaches('pre-switchover', signal).then(() => {
     isAtSwitch = true

@@ -40,10 +40,12 @@ export class SocketReader {
   readonly #pieces: Buffer[] = []
   readonly #changed = new Notifier()
   #waitingBytes = 0
-  #isClosed = false
+  #isClosed: boolean
 
   constructor(socket: Socket) {
     this.#socket = socket
+    // A cancelled move may have closed it while QEMU was still answering the command that uses it.
+    this.#isClosed = socket.closed
     socket.on('data', (piece: Buffer) => {
       this.#waitingBytes += piece.length
       if (this.#pieces.push(piece) >= MAX_WAITING_PIECES) socket.pause()

@@ -103,6 +103,15 @@ export class Application {
     return caller
   }
 
+  /** Gives a program so many writes at once through one node, of keys that no ledger judges. An owner that is cut off collects them. */
+  async burst({ id, options }: Workload, through: NodeHost, count: number): Promise<void> {
+    const { samples } = (await this.#connected) ?? {}
+    for (let index = 0; samples && options.kind === 'program' && index < count; index++) {
+      const put = await this.#process.call(async () => samples.kv.put(`other ${index % OTHER_KEYS}`, Buffer.from([index])))
+      through.call((node) => node.request(id, put, CALL)).catch(() => undefined)
+    }
+  }
+
   async #connect(inside: Inside): Promise<{ readonly client: Client; readonly samples: Samples }> {
     const core = await inside.load<Core>('core')
     const identities = this.#fleet.options.identities && (await inside.load<Identities>('security'))

@@ -2,6 +2,7 @@
 
 import type { Caller } from './application.js'
 import { expectTrueTimes } from './clock-checks.js'
+import { expectTree } from './feeders.js'
 import { storedCount } from './machine-driver.js'
 import { whyNotAtRest } from './moves.js'
 import type { NodeHost, NodeView } from './node-host.js'
@@ -73,6 +74,7 @@ export async function settle(run: Run): Promise<void> {
   }
   for (const { ledger } of run.workloads.values()) ledger.endLoss()
   await expectHealth(run)
+  await expectTree(fleet)
   await expectTrueTimes(run)
   if (fleet.promises.isUndamaged) await verifyCopies(run)
 }
@@ -133,6 +135,8 @@ async function expectCalm(run: Run): Promise<void> {
 export async function stayCalm(run: Run): Promise<void> {
   const { fleet } = run
   const { simulation } = fleet
+  const { calmMs = LIMITS.calmMs } = fleet.options
+  if (calmMs === 0) return
   // The control loop may still move what it has declared.
   const undeclared = [...run.workloads.values()].filter(({ options }) => !options.isDeclared)
   const stateOf = (): string =>
@@ -143,7 +147,7 @@ export async function stayCalm(run: Run): Promise<void> {
   // A failover that was ordered during the faults may have landed since.
   await expectHealth(run)
   const before = stateOf()
-  await simulation.sleep(LIMITS.calmMs)
+  await simulation.sleep(calmMs)
   if (stateOf() !== before) throw simulation.fail('it stays calm', `the fleet does not stay calm. At first ${before}; now ${stateOf()}`)
   await settle(run)
   await fleet.until('"dwcp fleet --check" passes', 10_000, async () => {

@@ -152,6 +152,38 @@ function successions(dice: Dice): readonly Step[] {
   return [SETTLE, ...Array.from({ length: 16 }, reign).flat()]
 }
 
+/** The copies of a program come to differ, and then their hosts restart together, so that no process knows which copy is the right one. */
+function rivals(dice: Dice): readonly Step[] {
+  const outrun = (): readonly Step[] => [
+    { do: 'isolate', on: 'owner' },
+    { do: 'call in a burst', on: 'owner', strength: dice.one(0.7, 1) },
+    { do: 'expect answers' },
+  ]
+  const goBack = (): readonly Step[] => [{ do: 'old copies', on: dice.one('owner', 'owner', 'replica') }]
+  const round = (differ: () => readonly Step[]): readonly Step[] => [
+    ...differ(),
+    // A client that has had a later answer would show which copy is old.
+    { do: 'idle clients', strength: dice.one(0, 1, 1), afterMs: dice.ms(500, 3000) },
+    { do: 'end the faults', afterMs: 100 },
+    { do: 'idle clients', strength: dice.one(0, 1, 1) },
+    { do: dice.one('blackout', 'blackout', 'power cut on two hosts'), on: 'owner', to: 'replica', forMs: dice.ms(50, 1000) },
+    { ...SETTLE, afterMs: 8000 },
+  ]
+  return [SETTLE, ...round(outrun), ...round(outrun), ...round(goBack)]
+}
+
+/** One replica after the other is lost, and a second fault meets the change of keepers. When that is over, the workload must answer. */
+function substitutes(dice: Dice): readonly Step[] {
+  const loss = (): Step => ({ do: dice.one('kill', 'power cut', 'cut replication'), on: 'replica', to: 'owner' })
+  const second = (): Step =>
+    dice.one<readonly [Step, Step]>(
+      { do: dice.one('kill', 'kill', 'power cut', 'freeze'), upon: 'new keeper', on: 'actor', forMs: dice.ms(500, 5000) },
+      { do: 'isolate in the group', on: 'owner', afterMs: dice.one(0, 0, dice.ms(1, 1000)), forMs: dice.ms(8000, 25_000) },
+    )
+  const round = (fault: Step): readonly Step[] => [loss(), fault, { do: 'expect answers', afterMs: fault.forMs ?? 0 }, SETTLE]
+  return [SETTLE, ...Array.from({ length: 4 }, () => round(second())).flat()]
+}
+
 /** Each operation meets a fault at one of the moments at which it stores something. */
 function changes(dice: Dice): readonly Step[] {
   const kinds = ['kill', 'cut replication', 'cut', 'full disk', 'no new files', 'slow disk', ...POWER_CUTS]
@@ -186,12 +218,17 @@ function relapses(dice: Dice): readonly Step[] {
 
 /** Backups are taken during faults, and the last one that has succeeded must have all that was answered before it. */
 function backups(dice: Dice): readonly Step[] {
-  const round = (): readonly Step[] => [
+  const short = (): Step =>
     dice.step(dice.one('full disk', 'no new files', 'no new files', 'failed sync', 'slow disk', 'cut', 'kill'), {
       on: 'owner',
       afterMs: 2000,
       forMs: dice.ms(1000, 8000),
-    }),
+    })
+  const round = (): readonly Step[] => [
+    // A backup waits out a short fault, and has to decide about a long one.
+    dice.random.chance(0.4)
+      ? dice.step(dice.one('cut', 'power cut'), { on: 'owner', to: 'first', forMs: dice.ms(20_000, 60_000) })
+      : short(),
     dice.step('backup', { afterMs: dice.ms(1, 1000) }),
     ...(dice.random.chance(0.3) ? [dice.ambush('blackout', ['command'], { forMs: 500 })] : []),
     SETTLE,
@@ -245,6 +282,13 @@ function moves(dice: Dice, { members, nodes }: FleetOptions): readonly Step[] {
     const phase = isLong ? dice.one('stopped', 'transferring', 'transferring', 'starting') : dice.one(...MOVE_PHASES, 'transferring')
     const begin = { do: 'begin a move', workload, on: 'owner', to: target, phase, afterMs: dice.ms(10, 6000) }
     if (isLong) return [begin, { do: 'cut one way', on, to, workload }, { do: 'end the faults', afterMs: 45_000 }]
+    // A cancellation races with the messages that decide about the owner.
+    if (dice.random.chance(0.3))
+      return [
+        { do: 'unreliable messages', strength: 1, afterMs: 2000, forMs: 3000 },
+        { ...begin, phase: dice.one('stopped', 'transferring', 'transferring', 'transferring'), afterMs: 0 },
+        { do: 'cancel the move', workload, afterMs: dice.ms(3, 100) },
+      ]
     return [
       begin,
       ...Array.from({ length: dice.one(0, 1, 1, 1, 2) }, (_, index) => ({
@@ -292,6 +336,47 @@ function operator(dice: Dice, starts: readonly Step[]): readonly Step[] {
     () => [step('expect backups beside a silent place')],
   ] as const
   return Array.from({ length: 3 }, () => [SETTLE, ...dice.one(...events)()]).flat()
+}
+
+/** Feeders die, hang, lag and are cut off while the store is in use behind them. The fleet must also keep one of its times. */
+function feeders(dice: Dice): readonly Step[] {
+  const ofFeeders = [
+    ...['kill', 'power cut', 'freeze', 'hung syncs', 'slow disk', 'full disk', 'lag', 'lag', 'slow link', 'late messages'],
+    ...['cut', 'cut one way', 'deafen', 'isolate in the group', 'cut off a branch', 'cut from its learners'],
+  ]
+  const timing = (): Partial<Step> => ({ afterMs: dice.ms(200, 3000), forMs: dice.ms(1000, 6000), strength: dice.random.below(11) / 10 })
+  const onFeeder = (): readonly Step[] => [{ do: dice.name(ofFeeders), on: 'feeder', to: dice.one('source', 'source', 'fed'), ...timing() }]
+  const onLearner = (): readonly Step[] => [{ do: dice.one('kill', 'power cut', 'lost disk', 'cut'), on: 'fed', to: 'source', ...timing() }]
+  const onLeader = (): readonly Step[] => [
+    { do: dice.one('kill', 'power cut', 'isolate in the group', 'cut from the voters', 'cut from the voters'), on: 'leader', ...timing() },
+    { do: 'write a burst', on: 'leader' },
+  ]
+  const timed = dice.one<readonly [Step, ...Step[]]>(
+    { do: 'time a lost feeder', on: 'feeder' },
+    { do: 'time a lost feeder', on: 'feeder' },
+    { do: 'time a lost leader of feeders', on: 'leader' },
+    { do: 'time a branch that is cut off', on: 'feeder' },
+    { do: dice.one('time a silent owner', 'time a silent replica') },
+    { do: dice.one('time a silent owner', 'time a killed owner') },
+  )
+  const failover: readonly Step[] = [
+    { do: 'start', on: 'fed', as: { kind: 'program', pauseMs: 1500 } },
+    // The former owner stays as the replica, and so loses its feeder together with the owner.
+    ...(dice.random.chance(0.5) ? [{ do: 'move', on: 'owner', to: 'source' }] : []),
+  ]
+  const change = dice.one<readonly [Step, Step]>({ do: 'add a member' }, { do: 'remove a member', on: dice.one('feeder', 'fed') })
+  const faults: readonly Step[] = [
+    { do: 'busy store', strength: 0.5 },
+    ...Array.from({ length: 6 }, () => dice.one(onFeeder, onFeeder, onFeeder, onFeeder, onLearner, onLeader)()).flat(),
+    { do: 'end the faults', afterMs: 3000 },
+  ]
+  // Each wait for a healthy fleet costs as much as some faults, so most seeds time a fleet that has just begun.
+  return [
+    ...(timed.on === undefined ? [...failover, SETTLE] : []),
+    { do: 'time requests through feeders', on: 'feeder' },
+    ...(dice.random.chance(0.15) ? [change, SETTLE] : []),
+    ...(dice.random.chance(0.2) ? [...faults, SETTLE, timed] : [timed, ...faults]),
+  ]
 }
 
 interface Plan {
@@ -359,6 +444,23 @@ export const PLANS: Readonly<Record<string, Plan>> = {
   },
   successions: { weight: 2, draw: successions, fleet: () => ({ snapshotEntries: 1000 }), workload: () => ({ pauseMs: 6000 }) },
   elections: { weight: 3, draw: elections, fleet: (dice) => ({ snapshotEntries: dice.one(8, 32, 1000) }) },
+  rivals: {
+    weight: 1,
+    needsToday: true,
+    draw: rivals,
+    kinds: ['program'],
+    fleet: () => ({ nodes: 3 }),
+    workload: (dice) => ({ replicas: dice.one(1, 2, 2), pauseMs: 500 }),
+  },
+  substitutes: { weight: 1, needsToday: true, draw: substitutes, kinds: ['program'], workload: () => ({ replicas: 1, pauseMs: 500 }) },
+  // Several members survive, and their logs differ.
+  survivors: {
+    weight: 1,
+    needsToday: true,
+    draw: (dice) => [SETTLE, dice.step('recover after a cut'), dice.step('expect losses to stay')],
+    fleet: (dice) => ({ nodes: dice.one(4, 5) }),
+    workload: () => ({ pauseMs: 3000 }),
+  },
   changes: {
     weight: 3,
     draw: changes,
@@ -366,7 +468,14 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     workload: (dice) => (dice.random.chance(0.5) ? { isDeclared: false, durable: { whenFewer: 'wait' } } : {}),
   },
   relapses: { weight: 2, draw: relapses, kinds: ['program'], fleet: () => ({ sleepAfterMs: 2000 }), workload: () => ({ pauseMs: 6000 }) },
-  backups: { weight: 2, needsToday: true, draw: backups, kinds: ['program'], fleet: () => ({ identities: false }) },
+  backups: {
+    weight: 2,
+    needsToday: true,
+    draw: backups,
+    kinds: ['program'],
+    fleet: () => ({ identities: false }),
+    workload: (dice) => (dice.random.chance(0.5) ? { replicas: 0 } : {}),
+  },
   times: {
     weight: 2,
     needsToday: true,
@@ -381,6 +490,22 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     startsItself: true,
     draw: (dice, _, fleet) => moves(dice, fleet),
     fleet: (dice) => ({ nodes: 3, identities: false, ...(dice.random.chance(0.5) && { members: 0 }) }),
+  },
+  feeders: {
+    weight: 1,
+    needsToday: true,
+    startsItself: true,
+    draw: feeders,
+    // With a fan-out of 4, feeders feed further feeders.
+    fleet: (dice) => ({
+      nodes: 30,
+      voters: 3,
+      fanOut: dice.one(5, 5, 4),
+      identities: false,
+      flags: '--mode datacenter',
+      snapshotEntries: dice.one(32, 1000),
+      calmMs: dice.random.chance(0.1) ? 5000 : 0,
+    }),
   },
 }
 

@@ -2,6 +2,7 @@
 import type { Host } from '../system/host.js'
 import type { Impairment } from '../system/network.js'
 import { noteJump } from './clock-checks.js'
+import { behind } from './feeders.js'
 import type { NodeHost } from './node-host.js'
 import type { MessageFault, Protocol } from './replication-tap.js'
 import type { Scene } from './run-state.js'
@@ -265,6 +266,31 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       return impair(scene, side, others, { ...CUT, both: true })
     },
   },
+  /** A feeder still reaches the learners behind it, and none of them reaches any other host. */
+  'cut off a branch': {
+    isOfReplication: true,
+    begin(scene) {
+      const branch = [scene.on, ...behind(scene.fleet, scene.on)]
+      const others = worldOf(scene).filter((node) => !branch.includes(node))
+      return impair(scene, branch, others, { ...CUT, both: true })
+    },
+  },
+  /** A leader still reaches its feeders, and so can give them entries that are never committed. */
+  'cut from the voters': {
+    isOfReplication: true,
+    begin(scene) {
+      const names = scene.on.peek(({ group }) => group.status().members.incoming) ?? []
+      const voters = othersOf(scene).filter(({ name }) => names.includes(name))
+      return impair(scene, [scene.on], voters, { ...CUT, both: true })
+    },
+  },
+  /** A feeder reaches all but the learners behind it. */
+  'cut from its learners': {
+    isOfReplication: true,
+    begin: (scene) => impair(scene, [scene.on], behind(scene.fleet, scene.on), { ...CUT, both: true }),
+  },
+  /** All that the second host sends to the first takes 50 to 1,500 ms. */
+  lag: { isOfReplication: true, begin: (scene) => impair(scene, [scene.to], [scene.on], { delayMs: scene.between(50, 1500) }) },
   'lossy link': { begin: (scene) => impair(scene, [scene.on], worldOf(scene), { lossRatio: scene.between(0.01, 0.5), both: true }) },
   'slow link': {
     begin: (scene) =>

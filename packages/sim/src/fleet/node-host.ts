@@ -7,7 +7,7 @@ import type { Network } from '../system/network.js'
 import { type Inside, Process } from '../system/process.js'
 import { type Hypervisor, machineDriver } from './machine-driver.js'
 import type { Promises } from './promises.js'
-import { type KeeperParts, type MessageFault, OF_KEEPERS, OF_MOVES, tapMessages } from './replication-tap.js'
+import { type KeeperParts, type MessageFault, OF_KEEPERS, OF_MOVES, tapKeepers, tapMessages } from './replication-tap.js'
 import type { FleetOptions } from './schedule.js'
 import type { Story } from './story.js'
 
@@ -24,10 +24,11 @@ export interface NodeView {
     status(): {
       readonly role: string
       readonly leader?: string
+      readonly feeder?: string
       readonly term: number
       readonly epoch: number
       readonly appliedIndex: number
-      readonly members: { readonly incoming: readonly string[]; readonly outgoing: readonly string[] }
+      readonly members: { readonly incoming: readonly string[]; readonly outgoing: readonly string[]; readonly learners: readonly string[] }
       readonly newcomers: readonly string[]
     }
   }
@@ -187,13 +188,14 @@ export class NodeHost {
   start(): void {
     const { network, options, story, hasMachines, onEnd, promises } = this.#parts
     if (this.flags === undefined || this.process !== undefined || this.#holds > 0) return
-    const { segmentBytes = 256 << 10, sleepAfterMs, snapshotEntries } = options
+    const { fanOut, segmentBytes = 256 << 10, sleepAfterMs, snapshotEntries } = options
     let drivers: readonly HostingDriver[] = []
     const hooks = {
       ...promises.hooksOf(this, segmentBytes),
       keeperOptions: (make: (...values: unknown[]) => KeeperParts, ...values: unknown[]) => {
         this.keeperParts = make(...values)
         tapMessages(this.keeperParts, OF_KEEPERS, this.messageFaults)
+        tapKeepers(this.keeperParts, (workload, keepers) => promises.proposes(workload, keepers))
         return this.keeperParts
       },
       createMigrator: (create: (parts: KeeperParts) => Migrator, parts: KeeperParts) => {
@@ -205,7 +207,7 @@ export class NodeHost {
       startNode: async (start: (options: object) => Promise<NodeView>, given: { readonly group?: object }) => {
         // A restore tries its backup on a second node in the same process.
         if (this.node !== undefined) return start(given)
-        const group = given.group && snapshotEntries && { group: { ...given.group, snapshotEntries } }
+        const group = given.group && { group: { ...given.group, ...(snapshotEntries && { snapshotEntries }), ...(fanOut && { fanOut }) } }
         const node = await start({ ...given, ...group, ...(hasMachines && { drivers }), ...(sleepAfterMs && { wasm: { sleepAfterMs } }) })
         this.node = node
         return node

@@ -9,7 +9,7 @@ import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
 import { loseHosts, loseSite, passphraseOf, replaceHosts, wipeHost, wipeTwoHosts } from './recovery.js'
 import type { Run, Scene } from './run-state.js'
-import { writeBurst } from './store-users.js'
+import { write, writeBurst } from './store-users.js'
 import { BAD_VERSION, Workload } from './workload.js'
 
 export interface Operation {
@@ -55,11 +55,11 @@ const mayLose = ({ first, members, options }: Fleet, node: NodeHost): boolean =>
   node.isMember && members.length >= 3 && (node !== first || !options.released?.length)
 
 /** Loses half of the members or more, and follows the guide. */
-async function recover(scene: Scene, survivor: NodeHost, beforehand: () => Promise<unknown>): Promise<void> {
+async function recover(scene: Scene, survivor: NodeHost, beforehand: (lost: readonly NodeHost[]) => Promise<unknown>): Promise<void> {
   const { fleet } = scene
   const lost = fleet.members.filter((node) => node !== survivor && mayLose(fleet, node)).slice(-Math.ceil(fleet.members.length / 2))
   await backUp(scene)
-  await beforehand()
+  await beforehand(lost)
   await loseHosts(scene, lost)
   await fleet.simulation.sleep(10_000)
   fleet.isRecovering = true
@@ -139,6 +139,9 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     },
   },
   'write a burst': { perform: writeBurst },
+  'call in a burst': {
+    perform: async ({ between, on, run, workload }) => workload && run.applications[0]?.burst(workload, on, between(1, 100)),
+  },
   'write shared state': { when: 'any time', perform: (scene) => scene.on.dwcp(`state set notes ${scene.on.name} ${valueOf(scene)}`) },
   move: { when: 'any time', perform: async ({ on, to, workload }) => workload && on.dwcp(`migrate ${workload.id} --to ${to.name}`) },
   'begin a move': { perform: beginMove },
@@ -242,11 +245,13 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       return recover(scene, survivor, async () => (step.strength ?? 0.5) >= 0.5 && drainFor(run, survivor, SPARE_COPY_GONE_MS))
     },
   },
-  /** The others go on without the survivor for a while, before they are lost. */
+  /** The others go on without the survivor for a while, before they are lost. What any further survivor was told meanwhile must stay. */
   'recover after a cut': {
     perform: (scene) =>
-      recover(scene, scene.on, async () => {
+      recover(scene, scene.on, async (lost) => {
         const heal = FAULTS['isolate']?.begin(scene)
+        const witnesses = scene.fleet.members.filter((member) => member !== scene.on && !lost.includes(member))
+        for (const witness of witnesses) write(scene, witness).catch(() => undefined)
         await scene.fleet.simulation.sleep(10_000)
         heal?.()
       }),

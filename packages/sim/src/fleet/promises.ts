@@ -1,14 +1,15 @@
 // Checks each promise where it is made. Otherwise a broken one would show only if a fault came at the right moment, on enough hosts.
 
+import { FeedRules } from '../rules/feed-rules.js'
 import { type Group, GroupRules } from '../rules/group-rules.js'
 import { isAllowed, type Order, type OwnershipRecord, tryBurials, tryOrders } from '../rules/order-rules.js'
 import { type Member, type RaftMessage, RaftRules } from '../rules/raft-rules.js'
-import { type Journal, ON_DISK, type StoredLog, type Wal } from '../rules/stored-logs.js'
+import { type Journal, ON_DISK, type Position, type StoredLog, type Wal, type Write } from '../rules/stored-logs.js'
 import { HOME } from '../system/file-table.js'
 import type { Host } from '../system/host.js'
 import type { Simulation } from '../system/simulation.js'
 import type { Ledger } from './ledger.js'
-import type { EVENTS, WorkloadOptions } from './schedule.js'
+import type { EVENTS, FleetOptions, WorkloadOptions } from './schedule.js'
 
 type Event = (typeof EVENTS)[number]
 type Hooked<Result> = (...values: unknown[]) => Result
@@ -16,6 +17,7 @@ type Hooked<Result> = (...values: unknown[]) => Result
 /** What the checks read of the fleet, and of a workload. */
 interface Fleet {
   readonly simulation: Simulation
+  readonly options: FleetOptions
   readonly nodes: readonly Member[]
   readonly members: readonly Member[]
   readonly givenUp: readonly { readonly node: Member }[]
@@ -30,6 +32,7 @@ interface Workload {
 }
 
 export const UNDAMAGED = 'only faults damage files'
+const FRESH = 'reads are fresh'
 const NEEDS_RIGHT = 'an order needs its right'
 
 /** How a node says that its own files, or those of another, are not as they were left. */
@@ -42,17 +45,27 @@ const WRITTEN_BY: Readonly<Record<string, string>> = { backup: 'backups', trust:
 export class Promises {
   /** When another node has last taken each workload over. */
   readonly failedOverAtMs: Map<string, number> = new Map()
+  /** Present if the fleet has feeders, and promises are checked. */
+  readonly feeds: FeedRules | undefined
   readonly #fleet: Fleet
   readonly #isChecking: boolean
   readonly #raft = new Map<string, RaftRules>()
   readonly #group = new GroupRules()
   readonly #waiting = new Set<(event: Event, by: Member | undefined) => void>()
   readonly #tried = new Set<string>()
+  /** The terms and indexes that the copies of each workload have ever had. */
+  readonly #positions = new Set<string>()
+  /** When each workload has last got a checkpoint to which no record leads. */
+  readonly #leaptAtMs = new Map<string, number>()
+  /** The highest index that a leader has called committed, in the last epoch of which a message was sent. */
+  #announced = { epoch: 0, index: 0 }
   #heartbeatAtMs = 0
 
   constructor(fleet: Fleet, isChecking: boolean) {
     this.#fleet = fleet
     this.#isChecking = isChecking
+    const { fanOut } = fleet.options
+    this.feeds = isChecking && fanOut !== undefined ? new FeedRules(fanOut) : undefined
   }
 
   /** Whether it knows that no fault has changed a file, or taken a host for good. */
@@ -76,6 +89,8 @@ export class Promises {
   /** Call this when all hosts begin a new cluster. */
   forgetRecords(): void {
     this.#group.records.clear()
+    this.#positions.clear()
+    this.#announced = { epoch: 0, index: 0 }
   }
 
   /** Those of the newest record that any member has, the owner first. */
@@ -87,12 +102,11 @@ export class Promises {
 
   /** The calls of the product that go through the simulator, for one process of a node. */
   hooksOf(on: Member, segmentBytes: number): object {
-    const onSnapshot = (): void => this.#tell('checkpoint', on)
     let hasGroup = false
     return {
       openWal: async (open: Hooked<Promise<Wal>>, directory: string, given?: object) => {
         const wal = await open(directory, { ...given, segmentBytes })
-        return this.#isChecking ? on.logs.follow(directory, wal, onSnapshot) : wal
+        return this.#isChecking ? on.logs.follow(directory, wal, (id, write) => this.#writes(on, id, write)) : wal
       },
       openJournal: async (open: Hooked<Promise<Journal>>, directory: string) =>
         this.#isChecking ? on.logs.followJournal(directory, await open(directory)) : open(directory),
@@ -100,9 +114,14 @@ export class Promises {
         const group = await join(options)
         // The founder leaves out the name that the others are told.
         const { cluster = 'dwcp' } = options
+        const whyEarly = ({ epoch, index }: { readonly epoch: number; readonly index: number }): string | undefined => {
+          const isEarly =
+            epoch === this.#announced.epoch && index > this.#announced.index && group.status().members.learners.includes(on.name)
+          return isEarly ? `applies entry ${index}, which no leader has called committed` : undefined
+        }
         // A restore tries its backup in a group of its own.
         if (!hasGroup && this.#isChecking)
-          this.#group.follow(group, cluster, (broken) => this.#failInGroup(on, 'all members apply the same', broken))
+          this.#group.follow(group, cluster, whyEarly, (broken) => this.#failInGroup(on, 'all members apply the same', broken))
         hasGroup = true
         return group
       },
@@ -158,12 +177,32 @@ export class Promises {
   replacesState({ id }: Workload, sinceMs: number): void {
     const lacking = this.keepersOf(id).find(({ logs }) => logs.isTrusted('durable') && logs.ofWorkload(id).snapshot.atMs < sinceMs)
     if (lacking) this.#fail(ON_DISK, `${id} has a new state, and its keeper ${lacking.name} has not stored that`)
+    if (this.#isChecking && (this.#leaptAtMs.get(id) ?? -1) < sinceMs)
+      this.#fail(ON_DISK, `${id} has a new state at the position of an old one, so a copy without it would pass for current`)
   }
 
-  /** Call this when a read of the store is answered. Only heartbeats from after its beginning show that the leader still leads. */
-  reads(on: Member, sinceMs: number): void {
-    if (this.#isChecking && this.#heartbeatAtMs < sinceMs && this.#fleet.members.length > 1)
-      this.#failInGroup(on, 'reads are fresh', 'answers a read that no round of heartbeats has confirmed')
+  /** Call this when an owner names these keepers to its group. */
+  proposes(id: string, keepers: readonly string[]): void {
+    const listed = this.keepersOf(id)
+    const newcomer = this.#fleet.nodes.find((node) => keepers.includes(node.name) && !listed.includes(node))
+    if (newcomer) this.#tell('new keeper', newcomer)
+  }
+
+  /**
+   * Call this when a read of the store begins. Only later heartbeats show that the leader still leads, and the read must see all that is
+   * committed now.
+   *
+   * @returns what to call with the member's state when the read is answered
+   */
+  reads(on: Member): (state: { readonly epoch: number; readonly appliedIndex: number }) => void {
+    const sinceMs = this.#fleet.simulation.nowMs
+    const committed = this.#announced
+    return ({ appliedIndex, epoch }) => {
+      if (this.#isChecking && this.#heartbeatAtMs < sinceMs && this.#fleet.members.length > 1)
+        this.#failInGroup(on, FRESH, 'answers a read that no round of heartbeats has confirmed')
+      if (epoch === committed.epoch && appliedIndex < committed.index)
+        this.#failInGroup(on, FRESH, `answers a read at entry ${appliedIndex}, and entry ${committed.index} was committed before it began`)
+    }
   }
 
   succeeds(on: Member & { readonly host: Host; readonly process: unknown }, line: string): void {
@@ -192,13 +231,23 @@ export class Promises {
     return !this.#tried.has(key) && Boolean(this.#tried.add(key))
   }
 
+  #writes(on: Member, id: string, { entries = [], snapshot }: Write): void {
+    const keyOf = ({ index, term }: Position): string => `${id} ${term} ${index}`
+    if (snapshot && !this.#positions.has(keyOf(snapshot))) this.#leaptAtMs.set(id, this.#fleet.simulation.nowMs)
+    for (const position of snapshot ? [snapshot, ...entries] : entries) this.#positions.add(keyOf(position))
+    if (snapshot) this.#tell('checkpoint', on)
+  }
+
   #sends(from: Member, cluster: Uint8Array, epoch: number, message: RaftMessage): void {
     const key = `${cluster.join()} ${epoch}`
     const rules = this.#raft.get(key) ?? new RaftRules(epoch)
     const broken = rules.judge(from, message)
     this.#raft.set(key, rules)
     if (broken) this.#failInGroup(from, "the group keeps Raft's rules", broken)
-    if (message.round) this.#heartbeatAtMs = this.#fleet.simulation.nowMs
+    const crowded = this.feeds?.judge(from.name, message, this.#fleet.simulation.nowMs)
+    if (crowded) this.#failInGroup(from, 'no member feeds more than the fan-out', crowded)
+    if (epoch >= this.#announced.epoch) this.#announced = { epoch, index: rules.announcedIndex }
+    if (message.round && message.kind.startsWith('heartbeat')) this.#heartbeatAtMs = this.#fleet.simulation.nowMs
     if (message.kind === 'append-reply') this.#tell('append', from)
     if (message.isGranted && !message.isPreVote) this.#tell('vote', from)
   }

@@ -40,11 +40,13 @@ const SCHEDULE: v.GenericSchema<Schedule> = fields({
     nodes: countFrom(1),
     members: v.exactOptional(countFrom(0)),
     voters: v.exactOptional(countFrom(1)),
+    fanOut: v.exactOptional(countFrom(2)),
     released: v.exactOptional(v.pipe(v.array(v.pipe(v.string(), v.regex(NODE))), v.readonly())),
     identities: flag,
     flags: text,
     segmentBytes: amount,
     snapshotEntries: amount,
+    calmMs: amount,
     sleepAfterMs: amount,
   }),
   steps: v.pipe(

@@ -31,3 +31,9 @@ export function tapMessages({ clock, transport }: KeeperParts, protocols: Protoc
     return true
   }
 }
+
+/** Tells of each list of keepers that the node names to its group, before the group has it. */
+export function tapKeepers({ ownership }: KeeperParts, onProposal: (workload: string, keepers: readonly string[]) => void): void {
+  const keep = ownership.keep.bind(ownership)
+  ownership.keep = (grant, keepers) => (onProposal(grant.workload, keepers), keep(grant, keepers))
+}

@@ -2,6 +2,7 @@ import { type Failure, Simulation, type SimulationOptions } from '../system/simu
 import { Application } from './application.js'
 import { CHECKS, settle, stayCalm, watchCopies, watchStatus } from './checks.js'
 import { FAULTS } from './faults.js'
+import { behind } from './feeders.js'
 import { Fleet, type Products } from './fleet.js'
 import { noteEnd, watchOwners } from './moves.js'
 import { OPERATIONS } from './operations.js'
@@ -9,7 +10,7 @@ import { RECOVERY_CHECKS, watchFounding, watchLosses } from './recovery-checks.j
 import { type Run, type Scene, sceneOf } from './run-state.js'
 import type { Schedule, Step } from './schedule.js'
 import { Story } from './story.js'
-import { TIME_CHECKS } from './times.js'
+import { FEEDER_TIME_CHECKS, TIME_CHECKS } from './times.js'
 
 export interface RunOptions extends SimulationOptions {
   readonly products: Products
@@ -33,11 +34,13 @@ export interface RunReport {
   readonly answers: number
 }
 
+const ALL_CHECKS = { ...CHECKS, ...RECOVERY_CHECKS, ...TIME_CHECKS, ...FEEDER_TIME_CHECKS }
+
 /** What a step can do. */
 export const STEP_NAMES: Readonly<Record<string, readonly string[]>> = {
   faults: Object.keys(FAULTS),
   operations: Object.keys(OPERATIONS),
-  checks: Object.keys({ ...CHECKS, ...RECOVERY_CHECKS, ...TIME_CHECKS }),
+  checks: Object.keys(ALL_CHECKS),
 }
 
 /** No schedule takes so long, unless the simulator waits for something without a limit. */
@@ -88,7 +91,7 @@ export async function runSchedule(
 
 export async function take(run: Run, step: Step, actor?: string): Promise<void> {
   const scene = sceneOf(run, step, actor)
-  const check = CHECKS[step.do] ?? RECOVERY_CHECKS[step.do] ?? TIME_CHECKS[step.do]
+  const check = ALL_CHECKS[step.do]
   const operation = OPERATIONS[step.do]
   if (check === undefined && operation === undefined) return beginFault(scene)
   run.fleet.story.tell(step.do.toUpperCase())
@@ -107,6 +110,8 @@ function beginFault(scene: Scene): void {
   if (fault === undefined) throw fleet.simulation.fail('schedule', `there is no fault, operation or check "${step.do}"`)
   if (run.faults.has(name)) return
   fleet.story.tell(`FAULT ${name}${step.forMs === undefined ? '' : ` for ${step.forMs / 1000} s`}`)
+  const affected = step.on === 'feeder' ? behind(fleet, on) : []
+  if (affected.length > 0) run.affected = affected
   const undo = fault.begin(scene)
   const end = (): void => {
     if (run.faults.get(name) !== end) return

@@ -1,10 +1,11 @@
 import type { Application, Caller } from './application.js'
+import { behind, sourceOf } from './feeders.js'
 import type { Fleet } from './fleet.js'
 import type { NodeHost } from './node-host.js'
 import type { Step } from './schedule.js'
 import type { Workload } from './workload.js'
 
-export const ROLES = ['first', 'leader', 'owner', 'replica', 'bystander', 'actor'] as const
+export const ROLES = ['first', 'leader', 'owner', 'replica', 'bystander', 'actor', 'feeder', 'fed', 'source'] as const
 
 interface Loss {
   /** The time of the backup that the command has named. */
@@ -33,6 +34,8 @@ export interface Run {
   /** The workloads that a command has called lost. */
   readonly lost: Map<string, Loss>
   hasClockJumped?: boolean
+  /** The learners that were behind the last feeder that got a fault. */
+  affected?: readonly NodeHost[]
   /** How many entries each workload had acknowledged before the last backup began, and how many keys the store had. */
   backup?: { readonly counts: ReadonlyMap<string, number>; readonly keys: number }
 }
@@ -55,26 +58,34 @@ export function sceneOf(run: Run, step: Step, actor?: string): Scene {
   const workload = step.workload === undefined ? [...run.workloads.values()][0] : run.workloads.get(step.workload)
   const [owner] = workload?.owners() ?? []
   const keeps = ({ name }: NodeHost): boolean => owner?.durable?.keepers.includes(name) === true
-  const roles: Readonly<Record<string, (node: NodeHost) => boolean>> = {
+  const leads = (node: NodeHost | undefined): boolean =>
+    node?.isMember === true && node.peek(({ group }) => group.status().role) === 'leader'
+  const roles: Readonly<Record<string, (node: NodeHost, first?: NodeHost) => boolean>> = {
     first: (node) => node === fleet.first,
     actor: (node) => node.name === actor,
     // No node runs a workload in the last phases of its move.
     owner: (node) => node === (owner?.on ?? workload?.move?.source),
     replica: (node) => node !== owner?.on && keeps(node),
     bystander: (node) => node.isMember && !keeps(node),
-    leader: (node) => node.isMember && node.peek(({ group }) => group.status().role) === 'leader',
-  } satisfies Record<(typeof ROLES)[number], (node: NodeHost) => boolean>
+    leader: leads,
+    feeder: (node) => node.isUp && !leads(node) && behind(fleet, node).length > 0,
+    fed(node, first) {
+      const source = sourceOf(fleet, node)
+      return source !== undefined && (first ? source === first : !leads(source))
+    },
+    source: (node, first) => first !== undefined && node === sourceOf(fleet, first),
+  } satisfies Record<(typeof ROLES)[number], (node: NodeHost, first?: NodeHost) => boolean>
   const isNamed = (name: string | undefined): ((node: NodeHost) => boolean) => {
     const named = name === undefined ? undefined : fleet.named(name)
     return (node) => node === named
   }
   // A role that nobody has at the moment falls to any node.
-  const cast = (role: string | undefined, nodes: readonly NodeHost[]): NodeHost =>
-    fleet.random.pick(nodes.filter(roles[role ?? ''] ?? isNamed(role))) ?? fleet.random.pick(nodes) ?? fleet.first
-  const on = cast(step.on, fleet.nodes)
-  const to = cast(
-    step.to,
-    fleet.nodes.filter((node) => node !== on),
-  )
+  const cast = (role: string | undefined, first?: NodeHost): NodeHost => {
+    const nodes = fleet.nodes.filter((node) => node !== first)
+    const has = roles[role ?? ''] ?? isNamed(role)
+    return fleet.random.pick(nodes.filter((node) => has(node, first))) ?? fleet.random.pick(nodes) ?? fleet.first
+  }
+  const on = cast(step.on)
+  const to = cast(step.to, on)
   return { run, fleet, step, on, to, workload, between: (least, most) => least * (most / least) ** (step.strength ?? 0.5) }
 }

@@ -15,6 +15,8 @@ export interface FleetOptions {
   readonly members?: number
   /** How many of the members vote. The others are added as learners, which needs plaintext. @defaultValue all */
   readonly voters?: number
+  /** The most learners that one member sends the log to. @defaultValue the product's 100 */
+  readonly fanOut?: number
   /** The nodes that begin with the last release. */
   readonly released?: readonly string[]
   /** Whether nodes and applications have identities and a trust store. @defaultValue plaintext */
@@ -25,14 +27,19 @@ export interface FleetOptions {
   readonly segmentBytes?: number
   /** After how many entries a member takes a snapshot. @defaultValue the product's, which no run reaches */
   readonly snapshotEntries?: number
+  /** For how long it must stay calm at the end of the run. With 0, the run ends when it is healthy. @defaultValue 15,000 */
+  readonly calmMs?: number
   /** @defaultValue the product's minute */
   readonly sleepAfterMs?: number
 }
 
 export type WorkloadKind = 'program' | 'class' | 'sleeping objects' | 'machine'
 
-/** What a node acknowledges: a call, a command, entries of the group's log, a candidate, an order about an owner, or a stored checkpoint. */
-export const EVENTS = ['answer', 'command', 'append', 'vote', 'order', 'checkpoint'] as const
+/**
+ * What a node acknowledges: a call, a command, entries of the group's log, a candidate, an order about an owner, or a stored checkpoint.
+ * A `new keeper` has just been named to the group, which has not recorded it yet.
+ */
+export const EVENTS = ['answer', 'command', 'append', 'vote', 'order', 'checkpoint', 'new keeper'] as const
 
 export interface Step {
   /** The name of a fault, an operation or a check. */
@@ -44,7 +51,8 @@ export interface Step {
   /**
    * The name of a node, or a role at that moment: the `first` host, the `leader` of the group, or for the workload its `owner`,
    * a `replica`, or a `bystander` without a copy. Roles keep a schedule meaningful when the product places things differently.
-   * One that nobody has falls to any node.
+   * With a `fanOut`, a learner may be a `feeder` of others, or be `fed` by one. In `to`, `fed` and `source` are the neighbours of `on`.
+   * A role that nobody has falls to any node.
    * @defaultValue any node
    */
   readonly on?: string

@@ -6,7 +6,8 @@ import type { Scene } from './run-state.js'
 const OPEN_MAX = 4
 const BURST_MS = 3
 
-async function write({ fleet: { random, simulation }, run }: Scene, member: NodeHost, index = 0): Promise<void> {
+/** Writes a new key through a member. The run demands it from then on. */
+export async function write({ fleet: { random, simulation }, run }: Scene, member: NodeHost, index = 0): Promise<void> {
   const key = `key-${member.name}-${simulation.nowMs}-${index}`
   const value = 'x'.repeat(10 * 300 ** random.unit())
   await member.call(async (node) => (await node.kv).put(key, value))
@@ -26,15 +27,16 @@ export function useStore(scene: Scene): () => void {
   const open: NodeHost[] = []
   let isOver = false
   const read = async (member: NodeHost, key: string): Promise<void> => {
-    const sinceMs = simulation.nowMs
-    const version = (await member.call(async (node) => (await node.kv).get(key)))?.version
-    fleet.promises.reads(member, sinceMs)
+    const judge = fleet.promises.reads(member)
+    const [{ version } = {}, state] = await member.call(async (node) => [await (await node.kv).get(key), node.group.status()] as const)
+    judge(state)
     const what = version === undefined ? `lacks ${key}` : `has written ${key} ${version} times`
     if (version !== 1) simulation.fail('no answer is lost or doubled', `the store of ${member.name} ${what}`)
   }
   const use = (): void => {
     if (isOver) return
-    const member = fleet.anyMember()
+    const { affected = [] } = scene.run
+    const member = (affected.length > 0 && random.chance(0.6) && random.pick(affected)) || fleet.anyMember()
     const key = keys.at(-1)
     // Calls come in bursts, so that one begins while the entry or the round of another is on its way.
     simulation.later(random.unit() * (random.chance(0.5) ? BURST_MS : between(1600, 240)), use)

@@ -1,9 +1,11 @@
 // The times that the manual promises. Each check causes its own fault in a healthy fleet, and ends it. The numbers are not imported from
 // the product, so that a change there fails until the manual has changed too.
 import { FAULTS } from './faults.js'
+import { behind, sourceOf, whyBehind } from './feeders.js'
 import type { WhyNot } from './fleet.js'
 import type { NodeHost } from './node-host.js'
 import type { Scene } from './run-state.js'
+import { write } from './store-users.js'
 import type { Workload } from './workload.js'
 
 /** In virtual milliseconds, from ownership.md, consensus.md, hangs.md, idle-workloads.md and states.md of docs/reference. */
@@ -28,6 +30,10 @@ const PROMISED = {
   gossip: 1000,
   /** Until a wrong clock is a problem, and until that ends. */
   clock: 15_000,
+  /** Until the write of a learner commits, whose feeder or leader has died. */
+  learnersWrite: 6000,
+  /** How far the watches and `stale` reads of a learner behind a feeder may lag. */
+  staleRead: 2000,
 } as const
 
 /** What each time may be exceeded by: for the ticks of timers, an entry in the group's log, and loading the workload. */
@@ -201,5 +207,71 @@ export const TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void
   'time the problem of a starved host'(scene) {
     const ms = PROMISED.starved + STARVED_MARGIN_MS
     return expectProblem(scene, 'starve', 'processor', { beginsMs: ms, endsMs: ms, strength: 0.6 })
+  },
+}
+
+/** Demands that each of these learners can write in time, and that a later write reaches all members but the faulty one unasked. */
+async function expectService(scene: Scene, learners: readonly NodeHost[], what: string, writeMs: number): Promise<void> {
+  const { fleet, on } = scene
+  const waiting = new Set(learners)
+  const sound = fleet.members.filter((member) => member !== on)
+  // A write whose outcome is unknown is not repeated, so a refusal counts as silence.
+  for (const learner of learners)
+    write(scene, learner).then(
+      () => waiting.delete(learner),
+      () => undefined,
+    )
+  await within(
+    scene,
+    `learners write ${what}`,
+    writeMs,
+    () => waiting.size > 0 && `${[...waiting].map(({ name }) => name).join(', ')} cannot`,
+  )
+  const index = Math.max(...sound.map((member) => member.peek(({ group }) => group.status().appliedIndex) ?? 0))
+  await within(scene, `all learners are current ${what}`, PROMISED.staleRead, () => whyBehind(sound, index))
+}
+
+const someOf = ({ fleet }: Scene, nodes: readonly NodeHost[]): readonly NodeHost[] => [
+  ...new Set([0, 1, 2].flatMap(() => fleet.random.pick(nodes) ?? [])),
+]
+
+/** Those for a fleet with feeders. The host of the step is the one that fails. */
+export const FEEDER_TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
+  /** Without a fault, a request needs neither a beat nor a batch. */
+  async 'time requests through feeders'(scene) {
+    const { fleet, on } = scene
+    const ask = async (): Promise<void> => {
+      for (const learner of [...someOf(scene, behind(fleet, on)), ...someOf(scene, behind(fleet, on))]) {
+        await write(scene, fleet.first)
+        await learner.call(async (node) => (await node.kv).get('any'))
+        await write(scene, learner)
+      }
+    }
+    let why: string | undefined = 'some still wait'
+    ask().then(
+      () => (why = undefined),
+      (error: unknown) => (why = String(error)),
+    )
+    await within(scene, 'learners are answered at once', 0, () => why)
+  },
+  async 'time a lost feeder'(scene) {
+    const { fleet, on } = scene
+    const fault = fleet.random.pick(['kill', 'power cut', 'freeze', 'mute', 'deafen', 'hung syncs', 'cut', 'cut from its learners']) ?? ''
+    const learners = someOf(scene, behind(fleet, on))
+    const check = (): Promise<void> => expectService(scene, learners, `after "${fault}" on a feeder`, PROMISED.learnersWrite)
+    await during({ ...scene, to: sourceOf(fleet, on) ?? scene.to }, fault, on, check)
+  },
+  async 'time a lost leader of feeders'(scene) {
+    const { fleet, on } = scene
+    const learners = someOf(scene, behind(fleet, on))
+    const check = (): Promise<void> => expectService(scene, learners, 'without their leader', PROMISED.learnersWrite)
+    await during(scene, fleet.random.chance(0.3) ? 'kill' : 'power cut', on, check)
+  },
+  async 'time a branch that is cut off'(scene) {
+    const { fleet, on } = scene
+    const branch = [on, ...behind(fleet, on)]
+    const whyNot = (): string | undefined => branch.find((member) => member.peek(({ group }) => group.status().leader))?.name
+    const noticedMs = ELECTION_TIMEOUTS.noticed * PROMISED.electionTimeout
+    await during(scene, 'cut off a branch', on, () => within(scene, 'learners that are cut off miss their leader', noticedMs, whyNot))
   },
 }

@@ -19,6 +19,7 @@ interface Machine {
 }
 
 export interface Group {
+  status(): { readonly members: { readonly learners: readonly string[] } }
   mount(name: string, machine: Machine): unknown
 }
 
@@ -30,11 +31,16 @@ export class GroupRules {
   readonly records: Map<string, OwnershipRecord> = new Map()
   /** A checksum of each entry and its result, by its cluster, its epoch and its index. */
   readonly #results = new Map<string, number>()
+  /** The entry that each machine gets after each other one, by the same keys. */
+  readonly #successors = new Map<string, number>()
   /** The last session of each node. */
   readonly #sessions = new Map<string, number>()
 
-  /** @param onBroken - Gets the rule that this member has broken, in words. */
-  follow(group: Group, cluster: string, onBroken: (broken: string) => void): void {
+  /**
+   * @param whyEarly - Says why this member cannot know that an entry is committed, which no member has applied before it.
+   * @param onBroken - Gets the rule that this member has broken, in words.
+   */
+  follow(group: Group, cluster: string, whyEarly: (entry: Entry) => string | undefined, onBroken: (broken: string) => void): void {
     const mount = group.mount.bind(group)
     group.mount = (name, machine) => {
       const apply = machine.apply.bind(machine)
@@ -42,14 +48,25 @@ export class GroupRules {
       const whyUnheard = watchAll(machine)
       const whyRevived = repeatVoidOrders(machine, apply)
       const report = (broken: string | undefined): void => void (broken && onBroken(broken))
+      let last: Entry | undefined
       machine.apply = (entry) => {
+        const log = `${cluster} ${entry.epoch}`
+        if (!this.#results.has(`${log} ${entry.index}`)) report(whyEarly(entry))
+        if (last?.epoch === entry.epoch) report(this.#judgeOrder(log, last.index, entry.index))
+        last = entry
         const result = apply(entry)
-        report(this.#judge(`${cluster} ${entry.epoch}`, machine, entry, result) ?? whyUnheard() ?? whyRevived(entry))
+        report(this.#judge(log, machine, entry, result) ?? whyUnheard() ?? whyRevived(entry))
         return result
       }
-      machine.restore = (snapshot) => restore(snapshot).then(() => report(whyUnheard()))
+      machine.restore = (snapshot) => ((last = undefined), restore(snapshot).then(() => report(whyUnheard())))
       return mount(name, machine)
     }
+  }
+
+  #judgeOrder(log: string, last: number, index: number): string | undefined {
+    const next = this.#successors.getOrInsert(`${log} ${last}`, index)
+    if (index <= last) return `applies entry ${index} after entry ${last}`
+    return index === next ? undefined : `applies entry ${index} after entry ${last}, and others have applied entry ${next}`
   }
 
   #judge(log: string, machine: Machine, { command, index }: Entry, result: Uint8Array): string | undefined {

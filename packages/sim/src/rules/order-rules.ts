@@ -17,11 +17,15 @@ export interface Order {
   readonly answer: { readonly record?: OwnershipRecord }
 }
 
+/** A new owner pushes the last one out of a list that is so long. */
+const KEEPERS_MAX = 16
+
 /** Whether an order may change the record as it has. */
 export function isAllowed({ answer: { record: next }, command: { epoch, from, what }, record }: Order): boolean {
   if (what === 'create') return (record === undefined || record.ended !== undefined) && (next?.epoch ?? 0) > (record?.epoch ?? -1)
   if (record === undefined || record.ended !== undefined || record.epoch !== epoch) return false
   if (next?.epoch !== epoch + (what === 'succeed' || what === 'transfer' ? 1 : 0)) return false
+  if (what !== 'keep' && record.keepers?.slice(0, KEEPERS_MAX - 1).some((one) => !next.keepers?.includes(one))) return false
   if (what === 'succeed') return record.keepers?.includes(from) === true
   return record.owner === from || (what === 'transfer' && record.givenBy === from && !record.active)
 }

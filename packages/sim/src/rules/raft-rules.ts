@@ -24,6 +24,10 @@ export interface RaftMessage {
   readonly commitIndex?: number
   readonly admissionNumber?: number | undefined
   readonly round?: number
+  readonly snapshot?: Position
+  /** A feed has these two. */
+  readonly leader?: string
+  readonly isBeat?: boolean
 }
 
 /** What the members have said in one term. */
@@ -50,9 +54,15 @@ export class RaftRules {
   readonly #hosts = new Set<Member>()
   /** The last entry that a leader has called committed, in which term, and how many voters there were. */
   #committed = { index: 0, term: 0, inTerm: 0, voters: 1 }
+  #announcedIndex = 0
 
   constructor(epoch: number) {
     this.#epoch = epoch
+  }
+
+  /** The highest index that a leader has called committed. No other member can know of a higher one. */
+  get announcedIndex(): number {
+    return this.#announcedIndex
   }
 
   judge(from: Member, message: RaftMessage): string | undefined {
@@ -72,6 +82,7 @@ export class RaftRules {
       term.newcomers.add(from)
     if (kind === 'vote') term.candidates.set(from.name, { index: lastIndex, term: lastTerm })
     if (kind === 'vote' || isGranted) return this.#judgeVote(from, kind === 'vote' ? from.name : to, term, number)
+    if (kind === 'feed' || message.snapshot) return this.#judgeFeed(from, message, term)
     if (kind === 'append' || kind === 'heartbeat') return this.#judgeLeader(from, message, term)
     if (kind !== 'append-reply' || stored.term > number) return undefined
     const { index = 0 } = message
@@ -110,14 +121,29 @@ export class RaftRules {
     return this.#judgeCommit(from, message, term)
   }
 
+  /** The receiver of a feed or a snapshot takes all of it for committed. */
+  #judgeFeed(from: Member, message: RaftMessage, term: Term): string | undefined {
+    const { entries, leader, previousIndex = 0, previousTerm = 0, snapshot } = message
+    const last = snapshot ?? entries?.at(-1) ?? { index: previousIndex, term: previousTerm }
+    if (last.index <= this.#announcedIndex) return undefined
+    if (from !== term.leader && from.name !== leader) return `passes on entry ${last.index}, which no leader has called committed`
+    this.#announcedIndex = last.index
+    return this.#judgeCopies(from, last, message.term)
+  }
+
   #judgeCommit(from: Member, { commitIndex: index = 0, term: inTerm }: RaftMessage, term: Term): string | undefined {
+    this.#announcedIndex = Math.max(this.#announcedIndex, index)
     const entryTerm = term.entries.get(index) ?? termAt(from.logs.ofGroup(this.#epoch), index)
     if (entryTerm === undefined) return undefined
     if (entryTerm < inTerm && index > (term.firstCommit ?? index)) return `commits entry ${index} of an earlier term by counting disks`
+    return this.#judgeCopies(from, { index, term: entryTerm }, inTerm)
+  }
+
+  #judgeCopies(from: Member, { index, term }: Position, inTerm: number): string | undefined {
     if (index <= this.#committed.index) return undefined
     const voters = votersOf(from)
     const needed = Math.floor(Math.min(voters, this.#committed.voters) / 2) + 1
-    const entry = { index, term: entryTerm }
+    const entry = { index, term }
     const count = [...this.#hosts].filter(({ logs }) => !logs.isTrusted('consensus') || has(logs.ofGroup(this.#epoch), entry)).length
     this.#committed = { ...entry, inTerm, voters }
     return count < needed ? `commits entry ${index}, which ${count} of ${voters} disks have` : undefined

@@ -8,7 +8,7 @@ export interface Position {
   readonly term: number
 }
 
-interface Write {
+export interface Write {
   readonly ballot?: Uint8Array | undefined
   readonly snapshot?: (Position & { readonly state: unknown }) | undefined
   readonly entries?: readonly (Position & { readonly data: Uint8Array })[]
@@ -46,7 +46,7 @@ interface Followed {
   readonly name: string
   readonly directory: string
   readonly wal: Wal
-  readonly onCheckpoint: () => void
+  readonly onWrite: (write: Write) => void
 }
 
 export const ON_DISK = 'what is acknowledged is on the disk'
@@ -100,8 +100,8 @@ export class StoredLogs {
     return this.#logs.get(`durable ${id} 0`)?.stored ?? EMPTY
   }
 
-  /** Call this with each log that a process of this host has opened. */
-  follow(given: string, wal: Wal, onCheckpoint: () => void): Wal {
+  /** Call this with each log that a process of this host has opened. `onCopyWrite` hears what is written to the copy of a workload. */
+  follow(given: string, wal: Wal, onCopyWrite: (workload: string, write: Write) => void): Wal {
     const directory = resolvePath(given)
     const parent = directory.replace(DIRECTORY, '')
     // A restore tries its backup in a directory of its own.
@@ -112,14 +112,15 @@ export class StoredLogs {
     if (this.isTrusted(kind)) this.#requireStored(this.#segmentsIn(directory), 'a log is opened')
     wal.log = (id) => {
       const log = logOf(id)
-      if (!followed.has(log)) this.#followLog(log, { kind, name: `${kind} ${id.group} ${id.epoch}`, directory, wal, onCheckpoint })
+      const onWrite = (write: Write): void => void (kind === 'durable' && onCopyWrite(id.group, write))
+      if (!followed.has(log)) this.#followLog(log, { kind, name: `${kind} ${id.group} ${id.epoch}`, directory, wal, onWrite })
       followed.add(log)
       return log
     }
     return wal
   }
 
-  #followLog(log: Log, { directory, kind, name, onCheckpoint, wal }: Followed): void {
+  #followLog(log: Log, { directory, kind, name, onWrite, wal }: Followed): void {
     const { simulation } = this.#host
     const known = this.#logs.get(name) ?? { stored: EMPTY, begun: [] }
     const itself = { recover: log.recover.bind(log), remove: log.remove.bind(log), write: log.write.bind(log) }
@@ -140,7 +141,7 @@ export class StoredLogs {
     log.write = (write) => {
       if (write.snapshot && this.isTrusted(kind))
         this.#requireStored(this.#filesOf(directory, wal.snapshots.fileOf(write.snapshot.state)), `the log ${name} takes a snapshot`)
-      if (write.snapshot && kind === 'durable') onCheckpoint()
+      onWrite(write)
       return follow(changeOf(write, simulation), itself.write(write))
     }
     log.recover = async () => {

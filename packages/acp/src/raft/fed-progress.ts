@@ -5,9 +5,10 @@ import type { Index, MemberId } from './quorum.js'
 
 /** After so many beats without its word, a learner is asked for an answer. Others depend on a feeder, so that is asked sooner. */
 const ASK_BEATS = { feeder: 2, learner: 4 }
-/** A learner counts as lost if it does not answer within so many beats, and one more for each of so many bytes that it was sent. */
+/** A learner counts as lost if it does not answer within so many beats. */
 const ANSWER_BEATS = 3
-const BYTES_PER_BEAT = 131_072
+/** Large entries take time to arrive, and to be passed on. So each limit grows by a beat for so many bytes, but by at most so many beats. */
+const TRANSFER = { bytesPerBeat: 131_072, beatsMax: 5 }
 /** A learner lags if it has lacked entries that were due for so many beats in a row. */
 const LAG_BEATS = 4
 /** It also lags if so many answers in a row have each taken so many beats. A single late one may be a pause that is over. */
@@ -26,7 +27,10 @@ export class FedProgress {
   snapshotIndex: Index = 0
   /** Whether the learner has yet to hear that it is fed, or what its share is. */
   isFeedOwed = true
-  #inFlight: { readonly round: number; readonly bytes: number } | undefined
+  /** The round of the entries that are not answered yet. */
+  #inFlightRound: number | undefined
+  /** What the limits grow by. Each beat in which no answer is awaited takes one off. */
+  #transferBeats = 0
   /** The earliest message that waits for its answer, and for how many beats it has. */
   #question: { readonly round: number; beats: number } | undefined
   #slowAnswers = 0
@@ -43,7 +47,7 @@ export class FedProgress {
   }
 
   get isLagging(): boolean {
-    return this.#lagBeats >= LAG_BEATS || this.isSlow
+    return this.#lagBeats >= LAG_BEATS + this.#transferBeats || this.isSlow
   }
 
   get isSlow(): boolean {
@@ -58,12 +62,13 @@ export class FedProgress {
       this.#question = undefined
     }
     // The answer to a later message shows that the entries have either arrived or were lost.
-    if (report.round >= (this.#inFlight?.round ?? 0)) this.#inFlight = undefined
+    if (report.round >= (this.#inFlightRound ?? 0)) this.#inFlightRound = undefined
     if (report.commitIndex >= this.snapshotIndex) this.snapshotIndex = 0
   }
 
   /** Counts a beat. @param dueIndex - What the learner should have by the next one. */
   beat(dueIndex: Index): void {
+    if (!this.#question) this.#transferBeats = Math.max(0, this.#transferBeats - 1)
     this.#quietBeats += 1
     if (this.#question) this.#question.beats += 1
     this.#eagerBeats = Math.max(0, this.#eagerBeats - 1)
@@ -78,8 +83,12 @@ export class FedProgress {
   /** Notes that a feed is sent, with `entries` if the learner needs some. @returns whether it asks for an answer. */
   sent(round: number, entries: readonly Entry[] | undefined, isFeeder: boolean): boolean {
     this.isFeedOwed = false
-    if (entries) this.#inFlight = { round, bytes: entries.reduce((sum, entry) => sum + costOf(entry), 0) }
-    const isInDoubt = this.#inFlight !== undefined || this.#lagBeats > 0 || this.#slowAnswers > 0
+    if (entries) {
+      const beats = Math.floor(entries.reduce((sum, entry) => sum + costOf(entry), 0) / TRANSFER.bytesPerBeat)
+      this.#transferBeats = Math.min(TRANSFER.beatsMax, this.#transferBeats + beats)
+      this.#inFlightRound = round
+    }
+    const isInDoubt = this.#inFlightRound !== undefined || this.#lagBeats > 0 || this.#slowAnswers > 0
     const isAsking = isInDoubt || this.#quietBeats >= ASK_BEATS[isFeeder ? 'feeder' : 'learner']
     if (isAsking) this.#question ??= { round, beats: 0 }
     return isAsking
@@ -92,7 +101,7 @@ export class FedProgress {
   /** Whether the learner is to be sent entries now. */
   needsEntries(commitIndex: Index, dueIndex: Index): boolean {
     const wantedIndex = this.#eagerBeats > 0 ? commitIndex : Math.min(commitIndex, Math.max(dueIndex, this.awaitedIndex))
-    return this.report.commitIndex < wantedIndex && this.#inFlight === undefined && this.snapshotIndex === 0
+    return this.report.commitIndex < wantedIndex && this.#inFlightRound === undefined && this.snapshotIndex === 0
   }
 
   /** The last of the feeder's committed entries that the learner has. After a restart it has more than it knows to be committed. */
@@ -100,9 +109,5 @@ export class FedProgress {
     const index = Math.min(this.report.lastIndex, commitIndex)
     // Entries of one term come from one leader's log. So a learner that has a later one of that term has this one, too.
     return log.termAt(index) === this.report.lastTerm ? index : Math.min(this.report.commitIndex, commitIndex)
-  }
-
-  get #transferBeats(): number {
-    return Math.floor((this.#inFlight?.bytes ?? 0) / BYTES_PER_BEAT)
   }
 }

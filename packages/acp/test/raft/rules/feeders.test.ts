@@ -145,6 +145,19 @@ test('a feeder that falls silent is replaced within 2.5 s, and one whose link br
   expect([fleet.behind, fleet.servedLearners]).toEqual([[], []])
 })
 
+test('a feeder that has just acknowledged a large entry may be silent for longer, but for at most 5 s', () => {
+  const fleet = new Fleet(20, 5)
+  const { feeder } = fleet.branch
+  fleet.leader.expedite(feeder, fleet.leader.lastIndex + 1)
+  fleet.leader.propose(new Uint8Array(2 ** 20))
+  fleet.write()
+  fleet.stage.cut.add(feeder)
+  fleet.pass(3000)
+  expect(fleet.leader.feeds(feeder)).toBe(true)
+  fleet.pass(2000)
+  expect(fleet.behind.filter((id) => id !== feeder)).toEqual([])
+})
+
 test('a feeder that gets beats and no entries is replaced', () => {
   const fleet = new Fleet(20, 5)
   const { feeder } = fleet.branch

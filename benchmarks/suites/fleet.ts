@@ -27,7 +27,7 @@ export const suite: Suite = {
         sizeCase('a fleet of 10', SHORT),
         planeCase('the control plane of 10', SHORT_PLANE),
         releaseCase('a release to 3', 3),
-        standInCase('50 stand-ins', { nodes: 50, restMs: 300, gapMs: 200, changes: 2 }),
+        standInCase('300 stand-ins', { nodes: 300, restMs: 300, gapMs: 200, changes: 2 }),
       ]
     return [
       idleCase(60_000, true),
@@ -37,8 +37,6 @@ export const suite: Suite = {
       sizeCase('150 nodes', { ...USUAL, nodes: 150, restMs: context.durationMs ?? USUAL.restMs }),
       standInCase('1,000 stand-ins', { ...STAND_INS, nodes: 1000 }),
       standInCase('10,000 stand-ins', { ...STAND_INS, nodes: 10_000 }),
-      // A leader that serves each learner itself cannot take 10,000, which would leave all else at that size unmeasured.
-      standInCase('10,000 stand-ins with 100 learners', { ...STAND_INS, nodes: 10_000, learners: 100 }),
       planeCase('the control plane with 30 classes', { ...PLANE, nodes: 50, classes: 30 }),
       planeCase('the control plane with 100 classes', { ...PLANE, nodes: 50, classes: 100 }),
       planeCase('500 classes on 30 nodes', { ...PLANE, nodes: 30, classes: 500, classesAtOnce: 500, dense: DENSE }),

@@ -5,8 +5,8 @@ import type { Case, Contender, Measurement, Metric } from '../../harness/suite.j
 import { timeEach } from '../../harness/time-each.js'
 import { Stage } from '../programs/stage.js'
 import { entryIn } from './builds.js'
-import { admitAll, installIdentities, makeAuthority } from './stand-ins/population.js'
-import { REAL_NODES, STAND_IN, StandInFleet } from './stand-ins/stand-in-fleet.js'
+import { admitAll, installIdentities, makeAuthority, STAND_IN } from './stand-ins/population.js'
+import { REAL_NODES, StandInFleet } from './stand-ins/stand-in-fleet.js'
 import { ROLES, type RunPlan, StandInRun } from './stand-ins/stand-in-run.js'
 import { Step } from './stand-ins/step.js'
 import { THIS_BUILD } from './whole-fleet.js'
@@ -14,8 +14,6 @@ import { THIS_BUILD } from './whole-fleet.js'
 export interface StandInSize extends Pick<RunPlan, 'restMs' | 'gapMs'> {
   /** They include the real nodes, and those that are admitted during the run. */
   readonly nodes: number
-  /** How many learners the group has, with the two real ones. @defaultValue all but the voters */
-  readonly learners?: number
   /** How often each kind of change happens. */
   readonly changes: number
 }
@@ -45,6 +43,7 @@ const UNITS = {
   'a tenth dies: elections': 'elections',
   'a tenth dies: false deaths': 'nodes',
   "the leader dies: a learner's write commits": 's',
+  "a feeder dies: a learner's write commits": 's',
 }
 const METRICS: readonly Metric[] = Object.entries(UNITS).map(([name, unit]) => ({ name, unit, better: 'lower', exact: false }))
 
@@ -63,10 +62,11 @@ const STEPS: readonly { name: string; isNeeded?: true; work: (run: StandInRun, s
   { name: 'a restart', isNeeded: true, work: (run, step) => run.join(step, 'a restart') },
   { name: 'a tenth dies', work: (run, step) => run.killTenth(step) },
   { name: 'the leader dies', work: (run, step) => run.killLeader(step) },
+  { name: 'a feeder dies', work: (run, step) => run.killFeeder(step) },
 ]
 const STEP_MS = 180_000
-/** Three cases then take half an hour at most. */
-const RUN_MS = 600_000
+/** Both cases then take half an hour at most. */
+const RUN_MS = 900_000
 /** A look may list the whole fleet, so its pause grows with that. */
 const LOOK_MS_PER_NODE = 0.1
 const LOOK_MS_MIN = 100
@@ -89,9 +89,8 @@ export const standInCase = (name: string, size: StandInSize): Case => ({
         }),
     })
     const released = process.env['DWCP_RELEASED']
-    const learners = size.learners === undefined ? 'all but the three voters' : size.learners
     return {
-      data: { kind: `${size.nodes} admitted nodes with TLS, of which five are real, and ${learners} are learners`, bytes: 0 },
+      data: { kind: `${size.nodes} admitted nodes with TLS, of which five are real, and all but the three voters are learners`, bytes: 0 },
       contenders: [contender('dwcp', THIS_BUILD), ...(released === undefined ? [] : [contender('last release', released)])],
       [Symbol.asyncDispose]: async () => undefined,
     }
@@ -124,7 +123,7 @@ async function measure(size: StandInSize, build: string, noteGivenUp: (text: str
   return figures
 }
 
-async function planFor({ changes, gapMs, learners, nodes, restMs }: StandInSize, build: string): Promise<RunPlan> {
+async function planFor({ changes, gapMs, nodes, restMs }: StandInSize, build: string): Promise<RunPlan> {
   const { buildProgram }: typeof Program = await import(entryIn(build, 'program'))
   const first = await buildProgram(new URL('../idle/counter.js', import.meta.url))
   const next = await buildProgram(new URL('next-counter.js', import.meta.url))
@@ -132,9 +131,8 @@ async function planFor({ changes, gapMs, learners, nodes, restMs }: StandInSize,
   const ids = Array.from({ length: nodes - REAL_NODES.length }, (_, at) => STAND_IN + String(at).padStart(5, '0'))
   const standIns = admitAll(authority, ids.slice(changes))
   const newcomers = admitAll(authority, ids.slice(0, changes))
-  const inGroup = standIns.slice(0, (learners ?? nodes) - 2).map(({ id }) => id)
   const programs = { first, next }
-  return { authority, standIns, newcomers, learners: inGroup, programs, restMs, gapMs }
+  return { authority, standIns, newcomers, programs, restMs, gapMs, hasFeeders: build === THIS_BUILD }
 }
 
 /** Times of other hosts can be scaled by this. */

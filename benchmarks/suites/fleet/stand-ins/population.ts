@@ -22,6 +22,8 @@ export interface Admitted {
 
 /** The name of the cluster and of its fleet. */
 export const CLUSTER = 'stand-ins'
+/** How the name of each stand-in begins. */
+export const STAND_IN = 'node-'
 /** A node renews its certificate when a third of its life is left, so it must be far longer than a run. */
 const VALID_MS = 7 * 86_400_000
 

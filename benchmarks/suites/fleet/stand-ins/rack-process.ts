@@ -6,7 +6,7 @@ import { type Admitted, CLUSTER } from './population.js'
 import { gossip, type Rack, StandIn, WORKLOADS_EACH } from './stand-in.js'
 import { COUNT_MAX, MessageCodec, type Parcel, type Reply, type Request, type Rumour, SYNC_CHANNEL } from './wire.js'
 
-export interface RackOrder extends Pick<Rack, 'authority' | 'learners' | 'version'> {
+export interface RackOrder extends Pick<Rack, 'authority' | 'version'> {
   readonly host: string
   readonly members: readonly Admitted[]
 }
@@ -96,7 +96,7 @@ async function push(parcels: readonly Parcel[], to: readonly string[] = [...real
 
 answerParent({
   async start({ host, members, ...shared }: RackOrder) {
-    const rack: Rack = { ...shared, addressOf: (node) => realNodes.get(node), hear, synchronize }
+    const rack: Rack = { ...shared, realNodes: () => realNodes, hear, synchronize }
     for (const member of members) standIns.set(member.id, new StandIn(rack, member, { host, port: FIRST_PORT + standIns.size }))
     for (const standIn of standIns.values()) {
       await standIn.listen()
@@ -110,8 +110,8 @@ answerParent({
   meet: (nodes: ReadonlyMap<string, Address>) => void (realNodes = nodes),
   announce: async (to: readonly string[]) => tell(await Promise.all(standIns.values().map((one) => one.claim())), to),
   publish: (to: readonly string[]) => push(firstBatches, to),
-  /** How many have acknowledged the log up to this index. */
-  following: (index: number) => standIns.values().reduce((count, one) => count + Number(one.index >= index), 0),
+  /** The learners for which these have acknowledged the log up to this index. */
+  following: (index: number) => first(Infinity).flatMap(({ learner }) => (learner.index >= index ? [learner.range] : [])),
   async changeClaim(id: string) {
     tell([await named(id).changeClaim()])
     return named(id).freeCpuMilli

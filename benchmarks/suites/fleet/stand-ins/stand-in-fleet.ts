@@ -16,10 +16,9 @@ export interface Usage {
 export type GroupStatus = ReturnType<DwcpNode['group']['status']>
 
 export const VOTERS: readonly [string, ...string[]] = ['v1', 'v2', 'v3']
-/** One learner is there before the stand-ins, and one joins them. A leader goes by names, and theirs lie between these two. */
+/** One learner is there before the stand-ins, and one joins them. Their names come first, so one share has both: the first feeds the second. */
 export const EARLY = 'early'
-export const RECENT = 'recent'
-export const STAND_IN = 'node-'
+export const RECENT = 'fresh'
 export const REAL_NODES: readonly string[] = [...VOTERS, EARLY, RECENT]
 /** The labels of the node that runs the classes. */
 export const WORKER = { role: 'worker' } as const
@@ -63,8 +62,9 @@ export class StandInFleet implements AsyncDisposable {
       labels: id === EARLY ? WORKER : {},
       wasm: { sleepAfterMs: 1000 },
     }
-    await this.ask(id, 'start', { root: this.#root, nodes: [options] } satisfies NodesOrder)
+    // The stand-ins pass on its first claim only if they know it by then.
     await this.#introduce()
+    await this.ask(id, 'start', { root: this.#root, nodes: [options] } satisfies NodesOrder)
     await this.ask(id, 'openMonitor')
   }
 
@@ -76,7 +76,7 @@ export class StandInFleet implements AsyncDisposable {
   }
 
   /** Starts the stand-ins, of which the real nodes hear nothing yet. */
-  async startRacks(authority: Authority, standIns: readonly Admitted[], learners: ReadonlySet<string>): Promise<void> {
+  async startRacks(authority: Authority, standIns: readonly Admitted[]): Promise<void> {
     const { version = '' } = await this.ask<FleetMember>(EARLY, 'member', { id: EARLY, name: EARLY })
     const left = [...standIns]
     const tenth = left.splice(-Math.round(left.length / 10))
@@ -86,7 +86,7 @@ export class StandInFleet implements AsyncDisposable {
       const host = await this.#lab.addPublicHost()
       const rack = startPeer(new URL('rack-process.js', import.meta.url), (command) => host.command(command))
       this.racks.push(rack)
-      await rack.ask({ method: 'start', argument: { authority, learners, version, host: host.address, members } satisfies RackOrder })
+      await rack.ask({ method: 'start', argument: { authority, version, host: host.address, members } satisfies RackOrder })
     }
     await this.#introduce()
   }

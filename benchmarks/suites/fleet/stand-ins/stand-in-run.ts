@@ -2,16 +2,17 @@ import type { SpecList } from '@dwcp/control'
 import type { FleetMember } from '@dwcp/core'
 import { quantileOf } from '../../../harness/statistics.js'
 import type { Measurement } from '../../../harness/suite.js'
-import type { Admitted, Authority } from './population.js'
+import { type Admitted, type Authority, STAND_IN } from './population.js'
 import { type StandIn, WORKLOADS_EACH } from './stand-in.js'
-import { EARLY, type GroupStatus, RECENT, STAND_IN, type StandInFleet, type Usage, VOTERS, WORKER } from './stand-in-fleet.js'
+import { EARLY, type GroupStatus, RECENT, type StandInFleet, type Usage, VOTERS, WORKER } from './stand-in-fleet.js'
+import type { Range } from './stand-in-learner.js'
 import type { Step } from './step.js'
 
 export interface RunPlan {
   readonly authority: Authority
   readonly standIns: readonly Admitted[]
-  /** The stand-ins that are in the group. */
-  readonly learners: readonly string[]
+  /** Whether the build has feeders. The last release has none. */
+  readonly hasFeeders: boolean
   /** The nodes that are admitted during the run. Each other kind of change happens as often. */
   readonly newcomers: readonly Admitted[]
   readonly programs: { readonly first: Uint8Array; readonly next: Uint8Array }
@@ -21,19 +22,22 @@ export interface RunPlan {
   readonly gapMs: number
 }
 
-/** What each real node has used in some time, and which of them has led. */
+/** What each real node has used in some time, and which of them has led and fed. */
 interface Period {
   readonly leader: string
+  /** Undefined if the learners have changed places meanwhile. */
+  readonly feeder: string | undefined
   readonly seconds: number
   used(id: string, cost: keyof Usage): number
 }
 
-export const ROLES = ['member', 'voter', 'leader'] as const
+export const ROLES = ['member', 'feeder', 'voter', 'leader'] as const
 /** A node drops the rumours of a peer that has used up its budget, which has room again by then. */
 const TELL_AGAIN_MS = 10_000
 /** The neighbours of the dead find them within so many seconds, and not all at once. */
 const ACCUSING_SECONDS = 5
 const WRITE_RETRY_MS = 50
+const LEARNERS = [EARLY, RECENT]
 
 /** The steps of one run. Each returns its figures, once it has seen its result on the real nodes. */
 export class StandInRun {
@@ -56,8 +60,8 @@ export class StandInRun {
 
   async populate(step: Step): Promise<Measurement> {
     const fleet = this.#fleet
-    const { authority, learners, standIns } = this.#plan
-    await fleet.startRacks(authority, standIns, new Set(learners))
+    const { authority, standIns } = this.#plan
+    await fleet.startRacks(authority, standIns)
     await this.#untilAlive(step, fleet.running)
     await this.#untilListed(step, fleet.running)
     return {}
@@ -65,7 +69,10 @@ export class StandInRun {
 
   async addLearners(step: Step): Promise<Measurement> {
     const beganMs = performance.now()
-    await this.#addLearners(step, this.#plan.learners)
+    await this.#addLearners(
+      step,
+      this.#plan.standIns.map(({ id }) => id),
+    )
     await this.#untilFollowed(step)
     return { 'all learners follow': secondsSince(beganMs) }
   }
@@ -77,6 +84,7 @@ export class StandInRun {
     const beganMs = performance.now()
     await fleet.start(RECENT)
     await this.#untilAlive(step, [RECENT])
+    await step.until(() => this.#whoLacks('countAlive', {}, this.#plan.standIns.length + fleet.running.length))
     if (what === 'a join') await this.#addLearners(step, [RECENT])
     await this.#untilListed(step, [RECENT])
     await step.until(() => fleet.ask(RECENT, 'put', { id: RECENT, name: what }))
@@ -184,17 +192,40 @@ export class StandInRun {
     }
   }
 
-  /** Both learners write, and the slower one counts. */
   async killLeader(step: Step): Promise<Measurement> {
+    return { "the leader dies: a learner's write commits": await this.#writeWithout(step, (await this.#leader(step)).leader) }
+  }
+
+  async killFeeder(step: Step): Promise<Measurement> {
+    if (!this.#plan.hasFeeders) return {}
+    return { "a feeder dies: a learner's write commits": await this.#writeWithout(step, await this.#feeder(step)) }
+  }
+
+  /** Kills a node, while the real learners that are left write. @returns the seconds until the slower one's write is committed. */
+  async #writeWithout(step: Step, victim: string): Promise<number> {
     const fleet = this.#fleet
-    const { leader } = await this.#leader(step)
+    const writes = LEARNERS.filter((id) => id !== victim).map((id) => ({ id, name: `${id} without ${victim}` }))
     const beganMs = performance.now()
-    await fleet.kill(leader)
-    await Promise.all([EARLY, RECENT].map((id) => step.until(() => fleet.ask(id, 'put', { id, name: id }), WRITE_RETRY_MS)))
+    await fleet.kill(victim)
+    await Promise.all(writes.map((write) => step.until(() => fleet.ask(write.id, 'put', write), WRITE_RETRY_MS)))
     const seconds = secondsSince(beganMs)
     const { leader: id } = await this.#leader(step)
-    for (const name of [EARLY, RECENT]) if (!(await fleet.ask(id, 'has', { id, name }))) throw new Error(`the write of ${name} is lost`)
-    return { "the leader dies: a learner's write commits": seconds }
+    for (const { name } of writes) if (!(await fleet.ask(id, 'has', { id, name }))) throw new Error(`the write of ${name} is lost`)
+    return seconds
+  }
+
+  /** The real learner that feeds the other. They change places if the feeder lags, and may do so under a new leader. */
+  async #feeder(step: Step): Promise<string> {
+    if (!this.#plan.hasFeeders) return EARLY
+    const found = Promise.withResolvers<string>()
+    await step.until(async () => {
+      const statuses = await Promise.all(LEARNERS.map((id) => this.#fleet.ask<GroupStatus>(id, 'groupStatus')))
+      const feeder = LEARNERS.find((id) => statuses.some((status) => status.feeder === id))
+      if (feeder !== undefined) return found.resolve(feeder)
+      const sources = statuses.map(({ feeder, leader }) => feeder ?? (leader ? 'no feeder' : 'nobody'))
+      return `the real learners got the log from ${sources.join(' and ')}`
+    })
+    return found.promise
   }
 
   async #leader(step: Step): Promise<GroupStatus & { readonly leader: string }> {
@@ -217,13 +248,16 @@ export class StandInRun {
     })
   }
 
-  /** Waits until the stand-ins that are learners have all that is committed now. */
+  /** Waits until each stand-in has all that is committed now, or the stand-in that is its feeder has. */
   async #untilFollowed(step: Step): Promise<void> {
     const { commitIndex } = await this.#leader(step)
-    const { length } = this.#plan.learners
+    const { standIns } = this.#plan
     await step.until(async () => {
-      const count = (await this.#fleet.askRacks<number>('following', commitIndex)).reduce((sum, one) => sum + one)
-      return count === length ? undefined : `${count} of ${length} stand-ins had the log`
+      const ranges = (await this.#fleet.askRacks<Range[]>('following', commitIndex)).flat()
+      const own = new Set(ranges.map(({ first }) => first))
+      const shares = ranges.filter(({ first, last }) => first !== last)
+      const behind = standIns.filter(({ id }) => !own.has(id) && !shares.some(({ first, last }) => first <= id && id <= last))
+      return behind[0] && `${behind.length} of ${standIns.length} stand-ins lacked the log, such as ${behind[0].id}`
     })
   }
 
@@ -294,6 +328,7 @@ export class StandInRun {
   /** The period lasts until `whyNot` gives no reason. The last look of that, which may list the whole fleet, is not part of it. */
   async #during(step: Step, work: () => Promise<void>, whyNot?: () => Promise<string | undefined>): Promise<Period> {
     const { leader, term } = await this.#leader(step)
+    const firstFeeder = await this.#feeder(step)
     const before = await this.#fleet.usage()
     const beganMs = performance.now()
     await work()
@@ -305,7 +340,8 @@ export class StandInRun {
       return whyNot?.()
     })
     if ((await this.#leader(step)).term !== term) step.giveUp('the group has had an election, so no node was its leader throughout')
-    return { leader, seconds, used: (id, cost) => (after.get(id)?.[cost] ?? Number.NaN) - (before.get(id)?.[cost] ?? Number.NaN) }
+    const feeder = (await this.#feeder(step)) === firstFeeder ? firstFeeder : undefined
+    return { leader, feeder, seconds, used: (id, cost) => (after.get(id)?.[cost] ?? Number.NaN) - (before.get(id)?.[cost] ?? Number.NaN) }
   }
 
   #costs(what: string, busy: Period, times: number): Measurement {
@@ -315,19 +351,26 @@ export class StandInRun {
     }
   }
 
-  /** If the voters have changed their roles since the rest, each is compared with the one that had its role then. */
+  /** If the nodes have changed their roles since the rest, each is compared with the one that had its role then. */
   #aboveRest(busy: Period, id: string, cost: keyof Usage): number {
     const rest = this.#rest
     if (rest === undefined) throw new Error('the cost at rest must be measured first')
-    const alike = id === busy.leader ? rest.leader : id === rest.leader ? busy.leader : id
+    const role = VOTERS.includes(id) ? 'leader' : 'feeder'
+    const alike = (id === busy[role] ? rest[role] : id === rest[role] ? busy[role] : id) ?? id
     return busy.used(id, cost) - (busy.seconds / rest.seconds) * rest.used(alike, cost)
   }
 }
 
 const secondsSince = (beganMs: number): number => (performance.now() - beganMs) / 1000
 
-/** A member is the mean of the two learners, and a voter that of the two who do not lead. */
-function byRole(figure: string, { leader }: Period, ofNode: (id: string) => number): Measurement {
-  const nodes = { member: [EARLY, RECENT], voter: VOTERS.filter((id) => id !== leader), leader: [leader] }
-  return Object.fromEntries(ROLES.map((role) => [`${figure}: ${role}`, quantileOf(nodes[role].map(ofNode), 0.5)]))
+/** A voter is the mean of the two who do not lead. */
+function byRole(figure: string, { feeder, leader }: Period, ofNode: (id: string) => number): Measurement {
+  const nodes = {
+    member: LEARNERS.filter((id) => id !== feeder),
+    feeder: LEARNERS.filter((id) => id === feeder),
+    voter: VOTERS.filter((id) => id !== leader),
+    leader: [leader],
+  }
+  const roles = ROLES.filter((role) => feeder !== undefined || role === 'voter' || role === 'leader')
+  return Object.fromEntries(roles.map((role) => [`${figure}: ${role}`, quantileOf(nodes[role].map(ofNode), 0.5)]))
 }

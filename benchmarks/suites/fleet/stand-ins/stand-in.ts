@@ -7,6 +7,7 @@ import { Replica } from '@dwcp/ass'
 import { type Address, silentLogger } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import { type Admitted, type Authority, CLUSTER, certify, keyOf } from './population.js'
+import { StandInLearner } from './stand-in-learner.js'
 import * as wire from './wire.js'
 
 /** What the stand-ins of one process share. */
@@ -14,8 +15,8 @@ export interface Rack {
   readonly authority: Authority
   /** The release that the real nodes announce. */
   readonly version: string
-  readonly learners: ReadonlySet<string>
-  addressOf(realNode: string): Address | undefined
+  /** The real nodes that run. */
+  realNodes(): ReadonlyMap<string, Address>
   /** Takes the rumours that a real node has told a stand-in. */
   hear(rumours: readonly wire.Rumour[]): void
   /** Takes a message about the shared state. */
@@ -23,7 +24,6 @@ export interface Rack {
 }
 
 export const WORKLOADS_EACH = 2
-const GROUP = 'main'
 const RUMOUR_DOMAIN = 'dwcp.swim.rumour.1'
 const CAPACITY = { cpuMilli: 16_000, memoryBytes: 2 ** 36 }
 const DEMAND = { cpuMilli: 100, memoryBytes: 2 ** 26 }
@@ -38,8 +38,7 @@ export const gossip = (through: AmstTransport, to: string, message: wire.SwimMes
  */
 export class StandIn {
   readonly id: string
-  /** The highest index of the log that it has acknowledged. */
-  index = 0
+  readonly learner: StandInLearner
   incarnation: number = Date.now()
   /** Whether it speaks for others. It then keeps its sessions, as a neighbour does. */
   isRelay = false
@@ -53,6 +52,7 @@ export class StandIn {
 
   constructor(rack: Rack, { id, key }: Admitted, address: Address) {
     this.id = id
+    this.learner = new StandInLearner(id, () => [...rack.realNodes().keys()])
     this.#rack = rack
     this.#key = keyOf(key)
     this.#address = address
@@ -86,7 +86,7 @@ export class StandIn {
       labels: { zone: `zone-${port % ZONES}` },
       kinds: ['wasm'],
       isDraining: false,
-      isInGroup: this.#rack.learners.has(this.id),
+      isInGroup: true,
       hasJoined: true,
       relays: true,
       level: wire.FEATURE_LEVEL,
@@ -134,7 +134,7 @@ export class StandIn {
     this.#door.close()
     const transport = await createTransport({
       self: this.id,
-      directory: { lookup: (peer) => [rack.addressOf(peer) ?? []].flat(), async *changes() {} },
+      directory: { lookup: (peer) => [rack.realNodes().get(peer) ?? []].flat(), async *changes() {} },
       listen: this.#address,
       tls: { key: wire.keyPem(this.#key), cert, ca: rack.authority.certificate },
       domainOf: () => 'trusted',
@@ -158,7 +158,7 @@ export class StandIn {
       gossip(transport, nodeId, { ...message, kind: 'ack' })
       if (!message.isReliable) gossip(transport, nodeId, message)
     })
-    this.#followLog(transport)
+    this.learner.follow(transport)
     return transport
   }
 
@@ -168,21 +168,5 @@ export class StandIn {
       transport.send(peer.nodeId, 'fleet', Buffer.from(CLUSTER))
       transport.send(peer.nodeId, 'address', Buffer.from(`${this.#address.host}:${this.#address.port}`))
     }
-  }
-
-  /** It says that it has all entries before those that it is sent, so it never fetches the beginning of the log. */
-  #followLog(transport: AmstTransport): void {
-    const batcher = wire.MessageBatcher.of(transport)
-    batcher.receive(GROUP, ({ nodeId }, bytes) => {
-      const { envelope, message } = wire.decodeRaft(bytes, nodeId, this.id)
-      const head = { from: this.id, to: nodeId, term: message.term }
-      if (message.kind === 'append') {
-        const index = message.previousIndex + message.entries.length
-        // What a former leader has sent may come after the appends of the next one.
-        this.index = Math.max(this.index, index)
-        batcher.send(nodeId, GROUP, wire.encodeRaft(envelope, { ...head, kind: 'append-reply', index }))
-      } else if (message.kind === 'heartbeat' && message.round > 0)
-        batcher.send(nodeId, GROUP, wire.encodeRaft(envelope, { ...head, kind: 'heartbeat-reply', round: message.round }))
-    })
   }
 }

@@ -1,7 +1,9 @@
 // The encoders that stand-ins share with nodes. The build bundles this one file from the packages' sources, because an internal entry
 // for them would make each node load more code.
 export { MessageBatcher } from '../../../../packages/acp/src/group/messages/message-batcher.js'
+export { FEED } from '../../../../packages/acp/src/group/raft/raft-messenger.js'
 export { MEMBERSHIP_CHANNEL } from '../../../../packages/acp/src/membership/start-membership.js'
+export type { Message as RaftMessage, Share } from '../../../../packages/acp/src/raft/message.js'
 export {
   COUNT_MAX,
   decodeMessage as decodeGossip,

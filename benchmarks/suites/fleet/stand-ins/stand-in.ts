@@ -2,6 +2,7 @@ import { createPublicKey, type KeyObject } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { pipeline } from 'node:stream'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
 import { Replica } from '@dwcp/ass'
 import { type Address, silentLogger } from '@dwcp/interface'
@@ -28,6 +29,9 @@ const RUMOUR_DOMAIN = 'dwcp.swim.rumour.1'
 const CAPACITY = { cpuMilli: 16_000, memoryBytes: 2 ** 36 }
 const DEMAND = { cpuMilli: 100, memoryBytes: 2 ** 26 }
 const ZONES = 10
+
+/** Stand-ins wake one at a time. A hundred at once would keep the others from answering, and the leader would call ever more. */
+let lastWaking: Promise<unknown> = Promise.resolve()
 
 export const gossip = (through: AmstTransport, to: string, message: wire.SwimMessage): boolean =>
   through.send(to, wire.MEMBERSHIP_CHANNEL, wire.encodeGossip(CLUSTER, message), { class: 'consensus', datagram: wire.isDatagram(message) })
@@ -68,7 +72,8 @@ export class StandIn {
   }
 
   wake(): Promise<AmstTransport> {
-    return (this.#transport ??= this.#open())
+    if (!this.#transport) lastWaking = this.#transport = lastWaking.then(() => nextTurn()).then(() => this.#open())
+    return this.#transport
   }
 
   /** What it says of itself to membership. */

@@ -22,7 +22,8 @@ start() {
   cd "$HOME"
   # shellcheck source=/dev/null
   OPTIONS=$(sed -n 's/^OPTIONS=//p' "$(setting EnvironmentFile)")
-  # The hosts share one network, so each has a loopback address of its own.
+  # The hosts share one network, so each has a loopback address of its own, which also stands for all its addresses.
+  OPTIONS=${OPTIONS//0.0.0.0/$(cat /etc/manual-address)}
   command=$(setting ExecStart | sed "s/127.0.0.1/$(cat /etc/manual-address)/")
   setsid setpriv --reuid "$user" --regid "$user" --clear-groups ${command/'$OPTIONS'/$OPTIONS} >> "$log" 2>&1 < /dev/null &
   echo $! > /run/unit.pid

@@ -188,7 +188,7 @@ export const METRICS: readonly Metric[] = [
   {
     name: 'dwcp_open_sockets',
     type: 'gauge',
-    help: 'The WebSockets that are open at this node’s gateways. `--max-sockets` limits them.',
+    help: 'The WebSockets that are open at this node’s HTTP ports. `--max-sockets` limits them.',
     read: ({ tally }) => [...tally.sockets.values()].reduce((sum, open) => sum + open, 0),
     panel: graph('Open sockets', 'dwcp_open_sockets{$nodes}', 'instance'),
   },
@@ -343,7 +343,7 @@ export const METRICS: readonly Metric[] = [
   {
     name: 'dwcp_kill_switch_on',
     type: 'gauge',
-    help: 'Is 1 while `forceV1Mode` holds on this node.',
+    help: 'Is 1 while the flag `forceV1Mode`, the kill switch, makes this node behave as the previous generation of DWCP.',
     read: ({ node }) => node.flags().flags.forceV1Mode,
     alerts: [
       {

@@ -78,7 +78,7 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
   {
     name: 'dwcp_workload_cpu_seconds_total',
     type: 'counter',
-    help: 'The time for which each program has run, except for what has ended in a trap, or the CPU time of a machine’s process.',
+    help: 'For a machine, the CPU time of its process. For a program, its running time, without the runs that have crashed.',
     labels: ['workload'],
     read: each(({ cpuMs }) => cpuMs && cpuMs / 1000),
     panel: graph('Cores by workload', top(rate('dwcp_workload_cpu_seconds_total', 'workload')), 'workload'),
@@ -94,7 +94,7 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
   {
     name: 'dwcp_workloads_unlisted',
     type: 'gauge',
-    help: `The workloads of this node that have no series of their own. Only the ${WORKLOADS_LISTED} with the most calls in the last 15 minutes have, or as many as \`--metrics-workloads\` says.`,
+    help: `The workloads of this node that have no series of their own. Only the ${WORKLOADS_LISTED} with the most calls in the last 15 minutes get series. \`--metrics-workloads\` changes that number.`,
     read: ({ workloads }) => workloads.unlisted,
   },
 ]

@@ -16,13 +16,14 @@ export class Branch {
   /** Sorted, and never empty. */
   members: readonly MemberId[]
   head: FedProgress | undefined
-  readonly calls: Calls = new Calls(1)
+  readonly calls: Calls
   /** The learner that the last head has named to take its place. */
   #deputy: MemberId | undefined
   #ranked: { readonly of: readonly MemberId[]; readonly members: readonly MemberId[] } | undefined
   #headlessBeats = 0
 
-  constructor(members: readonly MemberId[]) {
+  constructor(members: readonly MemberId[], isGone: (member: MemberId) => boolean) {
+    this.calls = new Calls(1, isGone)
     this.members = members
   }
 

@@ -5,17 +5,19 @@ export const FIRST_CALLS_MAX = 50
 /** A member is called in so many beats in a row. One that must first open another epoch misses the first calls. */
 const CALL_BEATS = 4
 
-/** Spreads the calls to members that may be dead: each is called soon, and after that they take turns. */
+/** Spreads the calls to members that may be dead: each is called soon, and after that they take turns. Those known to be gone only take turns. */
 export class Calls {
   /** The members that are called in this beat. */
   current: readonly MemberId[] = []
   readonly #repeatedMax: number
+  readonly #isGone: (member: MemberId) => boolean
   /** The beat in which each member's last turn began, the earliest first. */
-  readonly #turns = new Map<MemberId, number>()
+  readonly #turns = new Map<MemberId, { readonly beat: number; wasGone: boolean }>()
   #beat = 0
 
   /** @param repeatedMax - A member gets another turn only while fewer than so many are called. */
-  constructor(repeatedMax: number) {
+  constructor(repeatedMax: number, isGone: (member: MemberId) => boolean) {
+    this.#isGone = isGone
     this.#repeatedMax = repeatedMax
   }
 
@@ -39,15 +41,22 @@ export class Calls {
     const staying = new Set(wanted)
     const going: MemberId[] = []
     const resting: MemberId[] = []
-    for (const [member, beat] of this.#turns) {
-      if (!staying.delete(member)) this.#turns.delete(member)
-      else (this.#beat < beat + CALL_BEATS ? going : resting).push(member)
+    for (const [member, turn] of this.#turns) {
+      const { beat, wasGone } = turn
+      // One that has come back is called like a new one.
+      if ((wasGone && !this.#isGone(member)) || !staying.delete(member)) this.#turns.delete(member)
+      else if (this.#beat < beat + CALL_BEATS) going.push(member)
+      else {
+        resting.push(member)
+        turn.wasGone ||= this.#isGone(member)
+      }
     }
-    const first = [...staying].slice(0, firstMax)
-    const beginning = [...first, ...resting.slice(0, Math.max(0, this.#repeatedMax - going.length - first.length))]
+    const { gone = [], fresh = [] } = Object.groupBy(staying, (member) => (this.#isGone(member) ? 'gone' : 'fresh'))
+    const first = fresh.slice(0, firstMax)
+    const beginning = [...first, ...[...gone, ...resting].slice(0, Math.max(0, this.#repeatedMax - going.length - first.length))]
     for (const member of beginning) {
       this.#turns.delete(member)
-      this.#turns.set(member, this.#beat)
+      this.#turns.set(member, { beat: this.#beat, wasGone: this.#isGone(member) })
     }
     this.current = [...going, ...beginning]
     return first.length

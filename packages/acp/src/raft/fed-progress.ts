@@ -29,6 +29,7 @@ export class FedProgress {
   isFeedOwed = true
   /** The round of the entries that are not answered yet. */
   #inFlightRound: number | undefined
+  #sentBytes = 0
   /** What the limits grow by. Each beat in which no answer is awaited takes one off. */
   #transferBeats = 0
   /** The earliest message that waits for its answer, and for how many beats it has. */
@@ -48,6 +49,10 @@ export class FedProgress {
 
   get isLagging(): boolean {
     return this.#lagBeats >= LAG_BEATS + this.#transferBeats || this.isSlow
+  }
+
+  get inFlightBytes(): number {
+    return this.#inFlightRound === undefined ? 0 : this.#sentBytes
   }
 
   get isSlow(): boolean {
@@ -76,6 +81,11 @@ export class FedProgress {
     this.#lastDueIndex = dueIndex
   }
 
+  /** Notes that the learner waits for its turn, which is no lag of its own. */
+  holdBack(): void {
+    this.#lagBeats = 0
+  }
+
   hurry(): void {
     this.#eagerBeats = EAGER_BEATS
   }
@@ -84,7 +94,8 @@ export class FedProgress {
   sent(round: number, entries: readonly Entry[] | undefined, isFeeder: boolean): boolean {
     this.isFeedOwed = false
     if (entries) {
-      const beats = Math.floor(entries.reduce((sum, entry) => sum + costOf(entry), 0) / TRANSFER.bytesPerBeat)
+      this.#sentBytes = entries.reduce((sum, entry) => sum + costOf(entry), 0)
+      const beats = Math.floor(this.#sentBytes / TRANSFER.bytesPerBeat)
       this.#transferBeats = Math.min(TRANSFER.beatsMax, this.#transferBeats + beats)
       this.#inFlightRound = round
     }

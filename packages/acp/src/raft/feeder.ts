@@ -9,6 +9,8 @@ import type { Index, MemberId } from './quorum.js'
 
 /** The leader's share. */
 export const ALL_LEARNERS = 'all'
+/** No further entries go out while so many bytes are unanswered. A hundred large copies at once would hold up a leader's heartbeats. */
+const IN_FLIGHT_BYTES_MAX = 4_194_304
 
 /**
  * Passes the committed log on to a share of the learners, but itself to at most `fanOut` of them. It splits a larger share into branches,
@@ -27,6 +29,9 @@ export class Feeder {
   #isBeatDue = false
   #firstCallsLeft = FIRST_CALLS_MAX
   #round = 0
+  #inFlightBytes = 0
+  /** The place of the branch that is the next to get entries, so that each has its turn. */
+  #nextAt = 0
 
   constructor(state: MemberState, options: CoreOptions) {
     this.#state = state
@@ -85,7 +90,9 @@ export class Feeder {
     if (this.#splitFrom !== log.configuration && (!this.#splitFrom || log.configurationIndex <= commitIndex)) this.#split(log.configuration)
     if (isBeat) this.#firstCallsLeft = FIRST_CALLS_MAX
     const searching: Branch[] = []
-    for (const branch of this.#branches) {
+    const branches = this.#branches
+    this.#inFlightBytes = branches.reduce((sum, { head }) => sum + (head?.inFlightBytes ?? 0), 0)
+    for (const branch of this.#nextAt === 0 ? branches : [...branches.slice(this.#nextAt), ...branches.slice(0, this.#nextAt)]) {
       if (isBeat) branch.beat(Math.min(commitIndex, this.dueIndex))
       if (branch.head) this.#feed(branch, branch.head, leader, isBeat)
       if (isBeat || (!branch.head && branch.calls.count === 0 && this.#firstCallsLeft > 0)) searching.push(branch)
@@ -109,7 +116,7 @@ export class Feeder {
     this.#branches = Array.from({ length: count }, (_, at) => {
       const members = learners.slice(startOf(at), startOf(at + 1))
       const known = members.flatMap((member) => former.get(member) ?? [])
-      const branch = known.find(({ head }) => head) ?? known[0] ?? new Branch(members)
+      const branch = known.find(({ head }) => head) ?? known[0] ?? new Branch(members, this.#options.isGone)
       branch.members = members
       if (branch.head && branch.hasFeeder) branch.head.isFeedOwed = true
       return branch
@@ -138,7 +145,9 @@ export class Feeder {
 
   #feed(branch: Branch, head: FedProgress, leader: MemberId, isBeat: boolean): void {
     const { commitIndex, id, log, ready, term } = this.#state
-    const needsEntries = head.needsEntries(commitIndex, this.dueIndex)
+    const isFull = this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX
+    const needsEntries = !isFull && head.needsEntries(commitIndex, this.dueIndex)
+    if (isFull && head.inFlightBytes === 0) head.holdBack()
     if (!needsEntries && !isBeat && !head.isFeedOwed) return
     const sharedIndex = head.sharedIndex(log, commitIndex)
     const sharedTerm = log.termAt(sharedIndex)
@@ -152,6 +161,8 @@ export class Feeder {
     const entries = hasNews ? log.slice(sharedIndex + 1, commitIndex, this.#options.appendBytes) : undefined
     this.#round += 1
     const isAsking = head.sent(this.#round, entries, branch.hasFeeder)
+    if (entries) this.#inFlightBytes += head.inFlightBytes
+    if (entries && this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX) this.#nextAt = this.#branches.indexOf(branch) + 1
     ready.send({
       from: id,
       to: head.id,

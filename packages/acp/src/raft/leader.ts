@@ -30,7 +30,7 @@ export class Leader {
   readonly #others = new Map<MemberId, Progress>()
   /** The learners that are to become voters. */
   readonly #promoted = new Set<MemberId>()
-  readonly #calls = new Calls(REPEATED_CALLS_MAX)
+  readonly #calls: Calls
   #round = 0
   #reads: WaitingRead[] = []
   #answered: Read[] = []
@@ -47,6 +47,7 @@ export class Leader {
     this.#state = state
     this.#timer = timer
     this.#limits = limits
+    this.#calls = new Calls(REPEATED_CALLS_MAX, limits.isGone)
     this.updateMembers()
   }
 
@@ -71,6 +72,10 @@ export class Leader {
 
   get served(): readonly MemberId[] {
     return [...this.#others.keys()]
+  }
+
+  serves(member: MemberId): boolean {
+    return this.#others.has(member)
   }
 
   get called(): readonly MemberId[] {

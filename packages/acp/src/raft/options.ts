@@ -29,6 +29,8 @@ export interface CoreOptions extends RaftOptions {
   readonly fanOut: number
   /** Whether others reach this member only through a relay. It then feeds learners only if none of them can. */
   readonly isHidden: () => boolean
+  /** Whether another member is believed to be dead. It is then called only now and then. */
+  readonly isGone: (member: string) => boolean
 }
 
 export const RAFT_DEFAULTS: RaftOptions = {
@@ -48,4 +50,5 @@ export const CORE_DEFAULTS: CoreOptions = {
   // So many cost a member about 2 % of a core, and one level of feeders reaches 10,100 learners.
   fanOut: 100,
   isHidden: () => false,
+  isGone: () => false,
 }

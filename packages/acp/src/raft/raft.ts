@@ -95,6 +95,11 @@ export class Raft {
     return this.#leader?.served ?? []
   }
 
+  /** Whether a message only tries to reach a learner, which may be dead. */
+  isCall({ kind, to }: Message): boolean {
+    return kind === 'call' || (kind === 'heartbeat' && this.#leader?.serves(to) === false)
+  }
+
   /** The learners that this member is trying to reach. */
   get called(): readonly MemberId[] {
     return [...(this.#leader?.called ?? []), ...(this.#activeFeeder?.called ?? [])]

@@ -25,7 +25,7 @@ import { endLostWorkloads } from '../workloads/group-recovery.js'
  * later has none. They are names of nodes, and `peers` says where these listen.
  */
 export interface NodeGroupOptions
-  extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'learnerVersions' | 'isHidden' | 'clock' | 'logger'> {
+  extends Omit<GroupOptions, 'transport' | 'storage' | 'checkOf' | 'learnerVersions' | 'isGone' | 'isHidden' | 'clock' | 'logger'> {
   /**
    * The public keys or certificates, in PEM, whose signed commands a PBFT group follows. Only those count that all members name.
    * @defaultValue the authorities of `tls`; none without TLS
@@ -65,6 +65,7 @@ interface GroupPlace {
   /** The workloads that have outlived an earlier process of this node. */
   readonly survivors: readonly WorkloadId[]
   readonly isHidden: () => boolean
+  readonly isGone: (member: NodeId) => boolean
   readonly clock: Clock
   readonly logger: Logger
 }

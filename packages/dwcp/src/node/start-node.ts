@@ -192,8 +192,9 @@ async function openParts(
   own(warnings.add(() => diskWatch.problems()))
   // Only the host's clock tells how long this process waits for a core.
   own(watchStarvation(systemClock, (find) => warnings.add(find)))
-  const isHidden = (): boolean => network.homes.isHidden
-  const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, isHidden, clock, logger }
+  const opened: { jobs?: { idle(): Promise<void> }; membership?: ReturnType<typeof startGossip> } = {}
+  const hints = { isHidden: () => network.homes.isHidden, isGone: (peer: NodeId) => opened.membership?.member(peer)?.state === 'gone' }
+  const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, ...hints, clock, logger }
   const limitsOf = (member: NodeId) => rights.limitsInLogOf(member)
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, limitsOf, ...(staysWithRaft && { protocol: 'raft' }) }, place))
@@ -223,8 +224,8 @@ async function openParts(
   }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
-  const opened: { jobs?: { idle(): Promise<void> } } = {}
   const membership = startGossip({ ...gossip, network, isCatchingUp, metadata: metadataOf(context), own })
+  opened.membership = membership
   const explain = (peer: NodeId, error: DwcpError | undefined): string =>
     whyUnreachable(peer, error, { transport, membership, peers, hasTls: !!tls })
   const reach = own(new Reach({ network, membership, explain, clock, logger }))

@@ -42,6 +42,8 @@ export interface GroupOptions extends Partial<RaftOptions> {
   readonly fanOut?: number
   /** Says whether others reach this member only through a relay. It then feeds learners only if none of them can. @defaultValue never */
   readonly isHidden?: () => boolean
+  /** Says whether another member is believed to be dead. In search of feeders, it is then called only now and then. @defaultValue none is */
+  readonly isGone?: (member: NodeId) => boolean
   readonly transport: MessageTransport
   /** The write-ahead log, shared by all groups of this process. `'memory'` loses the group when a majority stops at once. */
   readonly storage: Wal | 'memory'
@@ -87,7 +89,7 @@ const CLUSTER_BYTES = 16
 export function settingsOf(options: GroupOptions): GroupSettings {
   const { cluster = 'dwcp', name = 'main', protocol = 'raft', operators = [], snapshotEntries = SNAPSHOT_ENTRIES } = options
   const { recoverFromCluster, clock = systemClock, logger = silentLogger } = options
-  const { fanOut = CORE_DEFAULTS.fanOut, isHidden = CORE_DEFAULTS.isHidden } = options
+  const { fanOut = CORE_DEFAULTS.fanOut, isGone = CORE_DEFAULTS.isGone, isHidden = CORE_DEFAULTS.isHidden } = options
   if (!PROTOCOLS.includes(protocol)) throw new RangeError(`protocol is "${protocol}": give ${PROTOCOLS.join(', ')}`)
   return {
     ...options,
@@ -99,6 +101,7 @@ export function settingsOf(options: GroupOptions): GroupSettings {
     recoverFromCluster,
     snapshotEntries,
     fanOut,
+    isGone,
     isHidden,
     retryMs: options.electionTimeoutMs ?? 1000,
     clock,
@@ -121,7 +124,7 @@ export function checkGroupOptions(options: GroupOptions): void {
   checkObject('transport', options.transport, 'send', 'receive', 'peers')
   if (storage !== 'memory') checkObject('storage', storage, 'log', 'logs')
   if (options.checkOf !== undefined) checkFunction('checkOf', options.checkOf)
-  if (options.isHidden !== undefined) checkFunction('isHidden', options.isHidden)
+  for (const name of ['isGone', 'isHidden'] as const) if (options[name] !== undefined) checkFunction(name, options[name])
   if (options.fanOut !== undefined) checkInteger('fanOut', options.fanOut, { min: 2, max: Infinity })
   if (options.learnerVersions !== undefined) checkObject('learnerVersions', options.learnerVersions, 'get')
   if (clock !== undefined) checkObject('clock', clock, 'monotonicMs', 'after')

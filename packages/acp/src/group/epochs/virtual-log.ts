@@ -390,7 +390,9 @@ export class VirtualLog implements Group {
     this.#changes.followTrust()
     if (number > 1 && !pbft) {
       const call = new ByteWriter().raw(cluster).u32(number).finish()
-      for (const member of group.protocol.contacts ?? []) transport.send(member, this.#channel, call, { class: 'consensus' })
+      // The next call replaces it, so a member that is dead need not be dialled for longer.
+      const options = { class: 'consensus', expiresAtMs: clock.nowMs() + 2 * retryMs } as const
+      for (const member of group.protocol.contacts ?? []) transport.send(member, this.#channel, call, options)
     }
     this.#timer = clock.after(retryMs, () => this.#tick())
   }

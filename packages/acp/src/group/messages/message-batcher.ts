@@ -90,6 +90,11 @@ export class MessageBatcher {
     })
   }
 
+  /** Sends at once and on its own. The transport dials only until `expiresAtMs`, and not for a minute. */
+  sendBriefly(to: NodeId, address: string, bytes: Uint8Array, expiresAtMs: number): void {
+    this.#transport.send(to, CHANNEL, encodeBatch([{ address, bytes }]), { ...OPTIONS, expiresAtMs })
+  }
+
   #add(to: NodeId, address: string, bytes: Uint8Array): Batch {
     const lengthBytes = MESSAGE_HEAD_BYTES + Buffer.byteLength(address) + bytes.byteLength
     if ((this.#batches.get(to)?.lengthBytes ?? 0) + lengthBytes > this.#transport.maxMessageBytes) this.#sendBatch(to)
@@ -110,9 +115,7 @@ export class MessageBatcher {
     if (batch === undefined) return
     this.#batches.delete(to)
     batch.timer?.[Symbol.dispose]()
-    const message = new ByteWriter()
-    for (const { address, bytes } of batch.messages) message.text16(address).u32(bytes.length).raw(bytes)
-    this.#transport.send(to, CHANNEL, message.finishPooled(), OPTIONS)
+    this.#transport.send(to, CHANNEL, encodeBatch(batch.messages), OPTIONS)
   }
 
   #receive(from: Principal, bytes: Uint8Array): void {
@@ -124,4 +127,10 @@ export class MessageBatcher {
       this.#receivers.get(address)?.(from, letter)
     }
   }
+}
+
+function encodeBatch(messages: Batch['messages']): Uint8Array {
+  const batch = new ByteWriter()
+  for (const { address, bytes } of messages) batch.text16(address).u32(bytes.length).raw(bytes)
+  return batch.finishPooled()
 }

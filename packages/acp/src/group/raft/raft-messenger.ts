@@ -94,8 +94,18 @@ export class RaftMessenger implements Disposable {
 
   /** Sends a message. It may be lost; the protocol repeats it. */
   send(message: Message): void {
+    this.#batcher.send(message.to, this.#addressOf(message), this.#encode(message))
+  }
+
+  /** Sends a message to a member that may be dead. Dialling a thousand of those for long would keep this one busy. */
+  call(message: Message): void {
+    const { clock, retryMs } = this.#host
+    this.#batcher.sendBriefly(message.to, this.#addressOf(message), this.#encode(message), clock.nowMs() + retryMs)
+  }
+
+  #addressOf(message: Message): string {
     const { name } = this.#host
-    this.#batcher.send(message.to, isFromFeeder(message) || message.kind === 'follow' ? `${name}${FEED}` : name, this.#encode(message))
+    return isFromFeeder(message) || message.kind === 'follow' ? `${name}${FEED}` : name
   }
 
   sendRequest(to: NodeId, request: ForwardedRequest): void {

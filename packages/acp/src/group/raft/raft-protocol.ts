@@ -90,6 +90,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   send(message: Message): void {
     if ('snapshot' in message) this.snapshots.send(message, this.#messenger)
+    else if (this.core.isCall(message)) this.#messenger.call(message)
     else if (this.#disk.maySend(message)) this.#messenger.send(message)
   }
 

@@ -11,6 +11,7 @@ class Fleet {
   readonly stage = new Stage()
   readonly learners: string[]
   readonly hidden = new Set<string>()
+  readonly gone = new Set<string>()
   leader: Raft
   isLost = (_message: Message): boolean => false
 
@@ -18,7 +19,11 @@ class Fleet {
     const learners = Array.from({ length: count }, (_, at) => `l${String(at).padStart(3, '0')}`)
     this.learners = learners
     for (const id of [...VOTERS, ...learners])
-      this.stage.add(id, { voters: VOTERS, learners, options: { ...(fanOut && { fanOut }), isHidden: () => this.hidden.has(id) } })
+      this.stage.add(id, {
+        voters: VOTERS,
+        learners,
+        options: { ...(fanOut && { fanOut }), isHidden: () => this.hidden.has(id), isGone: (one) => this.gone.has(one) },
+      })
     prepare(this)
     this.stage.pass('a', 2000)
     this.settle()
@@ -231,6 +236,32 @@ test('the leader serves the learners that ignore feeders, even if all do', () =>
     fleet.pass(2000)
     expect([fleet.behind, fleet.servedLearners.sort()]).toEqual([[], fleet.learners.filter(isOlder)])
   }
+})
+
+test('learners that are known to be gone are called a few at a time, and one that is back at once', () => {
+  const fleet = new Fleet(202, undefined, (one) => {
+    for (const id of one.learners.slice(101)) for (const set of [one.gone, one.stage.cut]) set.add(id)
+  })
+  expect(new Set(fleet.pass(500).flatMap(({ to }) => (fleet.gone.has(to) ? [to] : []))).size).toBeLessThanOrEqual(11)
+  for (const set of [fleet.gone, fleet.stage.cut]) set.delete('l150')
+  fleet.pass(500)
+  expect(fleet.raft('l150').feederId).toBe('a')
+})
+
+test('a feeder has about 4 MiB on their way at a time, and those who wait for their turn do not count as lagging', () => {
+  const fleet = new Fleet(101)
+  const { feeder } = fleet.branch
+  const held: Message[] = []
+  fleet.isLost = (message) => message.from === feeder && withEntries([message]).length > 0 && held.push(message) > 0
+  fleet.leader.propose(new Uint8Array(2 ** 19))
+  fleet.write()
+  while (held.length === 0) fleet.pass(100)
+  expect(held).toHaveLength(8)
+  fleet.pass(4000)
+  expect(fleet.raft(feeder).owes(fleet.leader.commitIndex)).toBe(true)
+  fleet.isLost = () => false
+  fleet.pass(1000)
+  expect(fleet.behind).toEqual([])
 })
 
 test('a hidden learner feeds others only if all of them are hidden', () => {

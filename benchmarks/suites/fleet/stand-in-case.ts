@@ -53,6 +53,7 @@ const STEPS: readonly { name: string; isNeeded?: true; work: (run: StandInRun, s
   { name: 'the stand-ins come', isNeeded: true, work: (run, step) => run.populate(step) },
   { name: 'they become learners', isNeeded: true, work: (run, step) => run.addLearners(step) },
   { name: 'a join', isNeeded: true, work: (run, step) => run.join(step, 'a join') },
+  { name: 'the fleet settles', work: (run, step) => run.settle(step) },
   { name: 'at rest', isNeeded: true, work: (run, step) => run.rest(step) },
   { name: 'changed records', work: (run, step) => run.changeRecords(step) },
   { name: 'changed claims', work: (run, step) => run.changeClaims(step) },

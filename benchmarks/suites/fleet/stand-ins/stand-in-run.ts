@@ -37,6 +37,8 @@ const TELL_AGAIN_MS = 10_000
 /** The neighbours of the dead find them within so many seconds, and not all at once. */
 const ACCUSING_SECONDS = 5
 const WRITE_RETRY_MS = 50
+/** A node that does less than this share of what it did just before has not settled. Smaller differences are noise. */
+const SETTLED_RATIO = 0.7
 const LEARNERS = [EARLY, RECENT]
 
 /** The steps of one run. Each returns its figures, once it has seen its result on the real nodes. */
@@ -91,9 +93,20 @@ export class StandInRun {
     return { [what]: secondsSince(beganMs), [`processor for ${what}`]: (await fleet.ask<number>(RECENT, 'processorMs')) / 1000 }
   }
 
+  /** Waits until no real node's work falls any more. Sessions that the joins have opened, for one, close only when they have been idle. */
+  async settle(step: Step): Promise<Measurement> {
+    const { restMs } = this.#plan
+    await step.sleep(restMs)
+    for (let before: Period | undefined; ;) {
+      const now = await this.#during(step, () => step.sleep(restMs / 2))
+      const isFalling = (id: string): boolean => now.used(id, 'processorMs') < SETTLED_RATIO * (before?.used(id, 'processorMs') ?? Infinity)
+      if (!this.#fleet.running.some(isFalling)) return {}
+      before = now
+    }
+  }
+
   async rest(step: Step): Promise<Measurement> {
     const fleet = this.#fleet
-    await step.sleep(this.#plan.restMs)
     const rest = await this.#during(step, () => step.sleep(this.#plan.restMs))
     const bytes = new Map<string, number>()
     for (const id of fleet.running) bytes.set(id, await fleet.ask<number>(id, 'residentBytes'))

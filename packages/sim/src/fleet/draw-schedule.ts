@@ -354,6 +354,7 @@ function feeders(dice: Dice): readonly Step[] {
   const timed = dice.one<readonly [Step, ...Step[]]>(
     { do: 'time a lost feeder', on: 'feeder' },
     { do: 'time a lost feeder', on: 'feeder' },
+    { do: 'time a learner without its feeder', on: 'fed', to: 'source' },
     { do: 'time a lost leader of feeders', on: 'leader' },
     { do: 'time a branch that is cut off', on: 'feeder' },
     { do: dice.one('time a silent owner', 'time a silent replica') },
@@ -365,8 +366,11 @@ function feeders(dice: Dice): readonly Step[] {
     ...(dice.random.chance(0.5) ? [{ do: 'move', on: 'owner', to: 'source' }] : []),
   ]
   const change = dice.one<readonly [Step, Step]>({ do: 'add a member' }, { do: 'remove a member', on: dice.one('feeder', 'fed') })
+  const busy: Step = { do: 'busy store', on: 'first' }
+  // A fault that meets entries on their way takes other paths than one in an idle group.
+  const timedSteps = dice.random.chance(0.7) ? [busy, { ...timed, afterMs: 300 }] : [timed]
   const faults: readonly Step[] = [
-    { do: 'busy store', strength: 0.5 },
+    busy,
     ...Array.from({ length: 6 }, () => dice.one(onFeeder, onFeeder, onFeeder, onFeeder, onLearner, onLeader)()).flat(),
     { do: 'end the faults', afterMs: 3000 },
   ]
@@ -375,7 +379,7 @@ function feeders(dice: Dice): readonly Step[] {
     ...(timed.on === undefined ? [...failover, SETTLE] : []),
     { do: 'time requests through feeders', on: 'feeder' },
     ...(dice.random.chance(0.15) ? [change, SETTLE] : []),
-    ...(dice.random.chance(0.2) ? [...faults, SETTLE, timed] : [timed, ...faults]),
+    ...(dice.random.chance(0.2) ? [...faults, SETTLE, ...timedSteps] : [...timedSteps, ...faults]),
   ]
 }
 

@@ -261,6 +261,12 @@ export const FEEDER_TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promi
     const check = (): Promise<void> => expectService(scene, learners, `after "${fault}" on a feeder`, PROMISED.learnersWrite)
     await during({ ...scene, to: sourceOf(fleet, on) ?? scene.to }, fault, on, check)
   },
+  /** Both hosts stay sound, so no other feeder takes over, and the leader has to serve the learner. */
+  async 'time a learner without its feeder'(scene) {
+    const { fleet, on, to } = scene
+    const check = (): Promise<void> => expectService({ ...scene, on: to }, [on], 'without a way to their feeder', PROMISED.learnersWrite)
+    await during(scene, fleet.random.chance(0.5) ? 'cut' : 'cut one way', on, check)
+  },
   async 'time a lost leader of feeders'(scene) {
     const { fleet, on } = scene
     const learners = someOf(scene, behind(fleet, on))

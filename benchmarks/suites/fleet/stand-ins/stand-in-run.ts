@@ -97,6 +97,7 @@ export class StandInRun {
   async settle(step: Step): Promise<Measurement> {
     const { restMs } = this.#plan
     await step.sleep(restMs)
+    // This ends with the step at the latest.
     for (let before: Period | undefined; ;) {
       const now = await this.#during(step, () => step.sleep(restMs / 2))
       const isFalling = (id: string): boolean => now.used(id, 'processorMs') < SETTLED_RATIO * (before?.used(id, 'processorMs') ?? Infinity)
@@ -235,7 +236,7 @@ export class StandInRun {
       const statuses = await Promise.all(LEARNERS.map((id) => this.#fleet.ask<GroupStatus>(id, 'groupStatus')))
       const feeder = LEARNERS.find((id) => statuses.some((status) => status.feeder === id))
       if (feeder !== undefined) return found.resolve(feeder)
-      const sources = statuses.map(({ feeder, leader }) => feeder ?? (leader ? 'no feeder' : 'nobody'))
+      const sources = statuses.map((one) => one.feeder ?? (one.leader ? 'no feeder' : 'nobody'))
       return `the real learners got the log from ${sources.join(' and ')}`
     })
     return found.promise

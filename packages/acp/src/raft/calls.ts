@@ -2,6 +2,11 @@ import type { MemberId } from './quorum.js'
 
 /** How many members one member begins to call in one beat. Hundreds of handshakes at once would cost a leader the lead. */
 export const FIRST_CALLS_MAX = 50
+/**
+ * How many it begins to call in one beat while those before have not answered. They may only be slow, and each call that is answered late
+ * costs both sides a session.
+ */
+export const FURTHER_CALLS_MAX = 5
 /** A member is called in so many beats in a row. One that must first open another epoch misses the first calls. */
 const CALL_BEATS = 4
 

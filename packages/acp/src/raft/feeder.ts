@@ -1,5 +1,5 @@
 import { Branch } from './branch.js'
-import { FIRST_CALLS_MAX } from './calls.js'
+import { FIRST_CALLS_MAX, FURTHER_CALLS_MAX } from './calls.js'
 import type { Configuration } from './configuration.js'
 import type { FedProgress } from './fed-progress.js'
 import type { MemberState } from './member-state.js'
@@ -27,7 +27,8 @@ export class Feeder {
   /** In the order of their names. */
   #branches: readonly Branch[] = []
   #isBeatDue = false
-  #firstCallsLeft = FIRST_CALLS_MAX
+  /** How many more learners may be called in this beat: as the first of their branch, and after that one. */
+  #callsLeft = { first: FIRST_CALLS_MAX, further: FURTHER_CALLS_MAX }
   #round = 0
   #inFlightBytes = 0
   /** The place of the branch that is the next to get entries, so that each has its turn. */
@@ -88,16 +89,16 @@ export class Feeder {
     this.#isBeatDue = false
     // The heads count their shares in the committed configuration.
     if (this.#splitFrom !== log.configuration && (!this.#splitFrom || log.configurationIndex <= commitIndex)) this.#split(log.configuration)
-    if (isBeat) this.#firstCallsLeft = FIRST_CALLS_MAX
+    if (isBeat) this.#callsLeft = { first: FIRST_CALLS_MAX, further: FURTHER_CALLS_MAX }
     const searching: Branch[] = []
     const branches = this.#branches
     this.#inFlightBytes = branches.reduce((sum, { head }) => sum + (head?.inFlightBytes ?? 0), 0)
     for (const branch of this.#nextAt === 0 ? branches : [...branches.slice(this.#nextAt), ...branches.slice(0, this.#nextAt)]) {
       if (isBeat) branch.beat(Math.min(commitIndex, this.dueIndex))
       if (branch.head) this.#feed(branch, branch.head, leader, isBeat)
-      if (isBeat || (!branch.head && branch.calls.count === 0 && this.#firstCallsLeft > 0)) searching.push(branch)
+      if (isBeat || (!branch.head && branch.calls.count === 0 && this.#callsLeft.first > 0)) searching.push(branch)
     }
-    // Each branch gets its first call before any gets further ones.
+    // The branches with the fewest calls come first.
     for (const branch of searching.sort((one, other) => one.calls.count - other.calls.count)) this.#search(branch)
   }
 
@@ -139,7 +140,8 @@ export class Feeder {
 
   #search(branch: Branch): void {
     const { id, ready, term } = this.#state
-    this.#firstCallsLeft -= branch.search(this.#firstCallsLeft)
+    const turn = branch.calls.count === 0 ? 'first' : 'further'
+    this.#callsLeft[turn] -= branch.search(this.#callsLeft[turn])
     for (const to of branch.calls.current) ready.send({ from: id, to, term, kind: 'call' })
   }
 

@@ -1,4 +1,4 @@
-import { Calls, FIRST_CALLS_MAX } from './calls.js'
+import { Calls, FIRST_CALLS_MAX, FURTHER_CALLS_MAX } from './calls.js'
 import { membersOf } from './configuration.js'
 import type { ElectionTimer } from './election-timer.js'
 import type { MemberState } from './member-state.js'
@@ -31,6 +31,8 @@ export class Leader {
   /** The learners that are to become voters. */
   readonly #promoted = new Set<MemberId>()
   readonly #calls: Calls
+  /** The learners that have answered a call since the last beat. */
+  readonly #answering: MemberId[] = []
   #round = 0
   #reads: WaitingRead[] = []
   #answered: Read[] = []
@@ -95,7 +97,9 @@ export class Leader {
   callSilent(silent: readonly MemberId[]): void {
     const { id, log, ready, term } = this.#state
     const unserved = silent.filter((member) => log.configuration.learners.has(member) && !this.#others.has(member))
-    this.#calls.beat(unserved, FIRST_CALLS_MAX)
+    // The calls double as long as they find learners that need the leader.
+    const found = this.#answering.splice(0).filter((member) => this.#others.has(member)).length
+    this.#calls.beat(unserved, Math.min(FIRST_CALLS_MAX, FURTHER_CALLS_MAX + 2 * found))
     for (const to of this.#calls.current) ready.send({ from: id, to, term, kind: 'heartbeat', round: this.#round, commitIndex: 0 })
   }
 
@@ -228,8 +232,10 @@ export class Leader {
   /** Handles a follower's answer. Answers of removed members are ignored. */
   take(message: Message): void {
     const { log } = this.#state
-    if (this.#calls.has(message.from) && !this.#others.has(message.from) && log.configuration.learners.has(message.from))
+    if (this.#calls.has(message.from) && !this.#others.has(message.from) && log.configuration.learners.has(message.from)) {
       this.#others.set(message.from, new Progress(log.lastIndex + 1, this.#limits))
+      this.#answering.push(message.from)
+    }
     const progress = this.#progressOf(message)
     if (!progress) return
     progress.isActive = true

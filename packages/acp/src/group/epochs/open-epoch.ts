@@ -1,7 +1,7 @@
 // Opens this member's part in one epoch, from the end of the one before, from an invitation, or from what it has stored.
 
 import { ELECTION_TIMEOUTS_MAX } from '@dwcp/base'
-import type { CommandId, NodeId } from '@dwcp/interface'
+import type { CommandId } from '@dwcp/interface'
 import { type PbftConfiguration, votersOnly } from '../../pbft/data/configuration.js'
 import { Pbft } from '../../pbft/pbft.js'
 import { Signatures } from '../../pbft/signatures.js'

@@ -31,7 +31,10 @@ export interface FedCourse {
  *
  * @throws if a read lacks an answered command, a command is applied twice, members differ, or a learner waits too long.
  */
-export async function liveFed(seed: number, { rounds = ROUNDS, snapshotEntries = 0 } = {}): Promise<FedCourse> {
+export async function liveFed(
+  seed: number,
+  { rounds = ROUNDS, snapshotEntries = 0 }: Partial<Record<'rounds' | 'snapshotEntries', number>> = {},
+): Promise<FedCourse> {
   using clock = new TurnClock()
   const life = new FedLife(new SeededRandom(seed), clock, snapshotEntries)
   try {

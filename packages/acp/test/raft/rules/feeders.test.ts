@@ -117,6 +117,16 @@ test('the leader of 10,000 learners sends 100 of them two messages a second, and
   expect([new Set(sent.map(({ to }) => to)).size, sent.length, leader.served]).toEqual([100, 100 * 2 * 4, []])
 })
 
+test('a leader whose 10,000 learners are slow to answer calls one of each share, and then 20 a second', () => {
+  const stage = new Stage()
+  stage.add('a', { voters: ['a'], learners: Array.from({ length: 10_000 }, (_, at) => `l${at}`) })
+  while (stage.messages.length === 0) stage.pass('a', 100)
+  for (let passedMs = 0; passedMs < 10_000; passedMs += 100) stage.pass('a', 100)
+  const { size } = new Set(stage.messages.map(({ to }) => to))
+  expect(size).toBeGreaterThan(200)
+  expect(size).toBeLessThanOrEqual(300)
+})
+
 test('no feeder passes on an entry that is not committed, not even to a learner whose request waits', () => {
   const fleet = new Fleet(20, 5)
   const { feeder, share } = fleet.branch

@@ -34,6 +34,8 @@ const PROMISED = {
   learnersWrite: 6000,
   /** How far the watches and `stale` reads of a learner behind a feeder may lag. */
   staleRead: 2000,
+  /** Until any member notices that it is cut off: `failureTimeoutMs`. */
+  cutOff: 10_000,
 } as const
 
 /** What each time may be exceeded by: for the ticks of timers, an entry in the group's log, and loading the workload. */
@@ -277,7 +279,7 @@ export const FEEDER_TIME_CHECKS: Readonly<Record<string, (scene: Scene) => Promi
     const { fleet, on } = scene
     const branch = [on, ...behind(fleet, on)]
     const whyNot = (): string | undefined => branch.find((member) => member.peek(({ group }) => group.status().leader))?.name
-    const noticedMs = ELECTION_TIMEOUTS.noticed * PROMISED.electionTimeout
-    await during(scene, 'cut off a branch', on, () => within(scene, 'learners that are cut off miss their leader', noticedMs, whyNot))
+    const check = (): Promise<void> => within(scene, 'learners that are cut off miss their leader', PROMISED.cutOff, whyNot)
+    await during(scene, 'cut off a branch', on, check)
   },
 }

@@ -1,6 +1,7 @@
 // Real nodes whose classes fall asleep after a moment. sleep-oracle.scenario.test.ts has the races.
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
@@ -42,6 +43,15 @@ test('a call, a timer and the result of an effect wake a class, and its reader g
   await dozer.act('rings', 'alarm', 1000)
   expect((await events.next()).value).toEqual({ key: 'rings', way: 'alarm', count: 2 })
   await events.return?.()
+})
+
+test('a new class that nobody calls stays awake for the whole time', async () => {
+  const node = await new TestNodes().start('a', { wasm: { sleepAfterMs: 3_600_000 } })
+  const ids = ['v', 'w', 'x']
+  await Promise.all(ids.map((id) => node.run(module, { id, durable: true })))
+  // An idle program is first looked at after 2 s.
+  await pause(5000)
+  expect(ids.filter((id) => node.workload(id)?.sleep !== undefined)).toEqual([])
 })
 
 test('a restart loads only the sleepers that have an effect under way, until a call or a timer needs another', async () => {

@@ -94,8 +94,9 @@ export class SleepCycle {
       this.#wokenMs = performance.now()
     }
     this.#checkIn(current, Math.min(this.#restMs, 2 * this.#quietMs))
-    // A program that was idle on its former node need not stay awake here for the whole time.
-    const onStats = ({ sinceMs }: { readonly sinceMs: number }): void => void (this.#calledMs ??= performance.now() - sinceMs)
+    // A program that was idle on its former node need not stay awake here for the whole time. A new one has had no slice to count from.
+    const onStats = ({ sinceMs, waitMs }: { readonly sinceMs: number; readonly waitMs: number }): void =>
+      void (this.#calledMs ??= performance.now() - (waitMs > 0 ? sinceMs : 0))
     if (this.#calledMs === undefined) current.thread.call('idleness', undefined).then(onStats, () => undefined)
   }
 

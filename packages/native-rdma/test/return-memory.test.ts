@@ -13,14 +13,17 @@ function burst() {
   return youngMiB()
 }
 const isBusy = process.argv[1] === 'busy'
+const grown = burst()
+let returned = grown
+// V8 shrinks the young generation by itself if a thread allocates nothing. One that does allocate soon has it back.
 const work = () => {
-  for (const endMs = performance.now() + 20; isBusy && performance.now() < endMs; );
+  returned = Math.min(returned, youngMiB())
+  for (const endMs = performance.now() + 20; isBusy && performance.now() < endMs; ) JSON.parse('[[1], [2], [3]]')
 }
 const timer = setInterval(work, 1)
-const grown = burst()
 await returnMemory()
 clearInterval(timer)
-console.log(JSON.stringify({ grown, returned: youngMiB(), again: burst() }))`
+console.log(JSON.stringify({ grown, returned, again: burst() }))`
 
 async function youngGeneration(state: 'idle' | 'busy'): Promise<{ grown: number; returned: number; again: number }> {
   return JSON.parse((await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', SCRIPT, state])).stdout)

@@ -140,13 +140,16 @@ describe.each<[string, object]>([['without a group', {}], ...(isWhole ? [['in a 
         const closing = isSource ? from : to
         await acquainted(nodes.a, nodes.b)
         const reached = Promise.withResolvers<void>()
+        const seen = new Set<MigrationPhase>()
         const onProgress = (now: MigrationProgress): void => {
+          seen.add(now.phase)
           if (now.phase === phase) reached.resolve(void nodes[closing].close())
         }
         const ended = nodes[from].migrate('w', to, { onProgress }).catch(() => undefined)
         await reached.promise
         await nodes[closing].close()
-        if (isSource && phase === 'stopped') expect(hosts.copies()).toContain(`${from} runs`)
+        // The move goes on while other parts of the node close, so it may get as far as its offer.
+        if (isSource && !seen.has('transferring')) expect(hosts.copies()).toContain(`${from} runs`)
         nodes[closing] = await hosts.up(closing)
         await ended
         await eventually(() =>

@@ -153,8 +153,11 @@ class Terminal {
   /** Waits until each line of `text` was printed, in this order; `…` stands for anything. */
   async shows(text, limitMs) {
     const lines = text.trimEnd().split('\n')
-    const pattern = lines.map((line) => line.trim().split('…').map(escaped).join('.*')).join('[^]*?\n?.*')
-    await this.#until(() => new RegExp(pattern).test(this.output), limitMs, `did not print\n${text}`)
+    const patterns = lines.map((line) => line.trim().split('…').map(escaped).join('.*'))
+    for (const [at, line] of lines.entries()) {
+      const soFar = new RegExp(patterns.slice(0, at + 1).join('[^]*?\n?.*'))
+      await this.#until(() => soFar.test(this.output), limitMs, `did not print "${line}"`)
+    }
   }
 
   async interrupt(limitMs) {
@@ -176,7 +179,7 @@ class Terminal {
 
   async #until(isSo, limitMs, otherwise) {
     for (const startMs = performance.now(); !isSo(); await pause(LOOK_AGAIN_MS)) {
-      if (this.hasEnded || performance.now() - startMs > limitMs) throw new Error(`${this.command}\n${otherwise}, but\n${this.output}`)
+      if (this.hasEnded || performance.now() - startMs > limitMs) throw new Error(`A block ${otherwise}:\n${this.command}\n${this.output}`)
     }
   }
 }

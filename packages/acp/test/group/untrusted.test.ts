@@ -1,6 +1,7 @@
 import { createMemoryNetwork } from '@dwcp/compliance'
 import { expect, onTestFinished, test } from 'vitest'
 import { joinGroup, type Kv, openKv } from '../../src/index.ts'
+import { TestGroup } from './test-group.ts'
 
 const MEMBERS = ['a', 'b', 'c']
 
@@ -31,4 +32,17 @@ test('one that is not trusted any more does not disturb the others', async () =>
   trusted.delete('c')
   await a?.put('key', 'value')
   expect(await b?.get('key')).toMatchObject({ version: 1 })
+})
+
+test('a Raft group refuses a new member that is not trusted, which it would never hear', async () => {
+  const group = new TestGroup(['a'], {}, createMemoryNetwork({ domainOf: (node) => (node === 'u' ? 'untrusted' : 'trusted') }))
+  const a = await group.join('a')
+  const u = await group.join('u', undefined, { members: [] })
+  // Its session shows its domain.
+  u.transport.send('a', 'greeting', Uint8Array.of(1))
+  await group.leader()
+  const refusal = { code: 'ERR_ACP_UNTRUSTED', message: expect.stringContaining('u is not in it') }
+  await expect(a.group.reconfigure({ addLearners: ['u'] })).rejects.toMatchObject(refusal)
+  await expect(a.group.reconfigure({ add: ['u'] })).rejects.toMatchObject(refusal)
+  expect(a.group.status().members).toMatchObject({ incoming: ['a'], learners: [] })
 })

@@ -40,6 +40,7 @@ export class EpochChanges {
     const isOnRaft = before.number > 0 && !before.pbft
     const { add = [], addLearners = [], remove = [] } = changes
     if (isOnRaft && protocol === 'raft' && add.length + addLearners.length + remove.length === 0) return
+    if (isOnRaft && protocol !== 'pbft') this.#requireTrusted(changes)
     if (isOnRaft && protocol === 'pbft') await sealForPbft(group, this.#membersAfter(changes), this.#environment, options.signal)
     else if (!(await group.protocol.admin.reconfigure(changes, options))) return
     const end = await unlessAborted(options.signal, Promise.race([group.ended, group.left.then((reason) => Promise.reject(reason))]))
@@ -72,6 +73,16 @@ export class EpochChanges {
     if (protocol !== 'auto' || added.length === 0) return undefined
     await introductions.ask(added, retryMs, signal)
     return added.some((member) => introductions.domainOf(member) === 'untrusted') ? 'pbft' : undefined
+  }
+
+  /** Raft ignores the messages of other domains, so such a member would never catch up. A voter may still lose its vote. */
+  #requireTrusted({ add = [], addLearners = [] }: MemberChanges): void {
+    const { incoming } = this.#epochs.current().group.status().members
+    const { introductions } = this.#environment
+    const untrusted = [...add, ...addLearners].filter((one) => introductions.domainOf(one) === 'untrusted' && !incoming.includes(one))
+    if (untrusted.length === 0) return
+    const remedy = 'admit it to that domain, or switch the group to PBFT and add it as a voter'
+    throw groupError('ERR_ACP_UNTRUSTED', `Raft needs members of the trusted domain, and ${untrusted.join(', ')} is not in it: ${remedy}`)
   }
 
   /** @throws `ERR_ACP_PROTOCOL` */

@@ -12,7 +12,8 @@ import { DwcpError, type DwcpErrorOptions } from '@dwcp/interface'
  * - `ERR_ACP_VERSION`: the group uses commands of a version that a state machine of this member does not support.
  * - `ERR_ACP_SEALED`: the epoch has ended. Its next members continue in the next epoch.
  * - `ERR_ACP_CHANGE_UNDER_WAY`: another membership change is in progress; retry when it has finished.
- * - `ERR_ACP_UNTRUSTED`: the transport trusts too few voters for this member to ever hear a majority, or a command is beyond its limits.
+ * - `ERR_ACP_UNTRUSTED`: the transport trusts too few voters for this member to ever hear a majority, a new member of a Raft group is
+ *   not trusted, or a command is beyond this member's limits.
  * - `ERR_ACP_PROTOCOL`: the group cannot run that protocol with these members, or its protocol cannot do what was asked.
  * - `ERR_ACP_ORDER_NEEDED`: one member of a PBFT group cannot make this change alone.
  * - `ERR_ACP_OTHER_HISTORY`: too few members have the same state for the next epoch to begin.

@@ -53,7 +53,10 @@ export interface GroupStatus extends LogStatus {
   readonly members: ConfigurationState
   /** Members that have no vote until they have caught up: new ones, and those that lost data. Only the leader knows of others than itself. */
   readonly newcomers: readonly NodeId[]
-  /** On the leader of a Raft group: the voters that have stopped answering it, if there are any. `changes` does not report them. */
+  /**
+   * On the leader of a Raft group: the voters that have stopped answering it, and the learners that neither it nor a feeder reaches, if
+   * there are any. `changes` does not report them.
+   */
   readonly silent?: readonly NodeId[]
   /** In a group with more than 100 learners, the member that passes the log on to this learner. `changes` does not report it. */
   readonly feeder?: NodeId

@@ -33,6 +33,8 @@ export class Leader {
   readonly #calls: Calls
   /** The learners that have answered a call since the last beat. */
   readonly #answering: MemberId[] = []
+  /** The learners that answer neither a feeder nor this leader. */
+  unreached: readonly MemberId[] = []
   #round = 0
   #reads: WaitingRead[] = []
   #answered: Read[] = []
@@ -96,10 +98,10 @@ export class Leader {
    */
   callSilent(silent: readonly MemberId[]): void {
     const { id, log, ready, term } = this.#state
-    const unserved = silent.filter((member) => log.configuration.learners.has(member) && !this.#others.has(member))
+    this.unreached = silent.filter((member) => log.configuration.learners.has(member) && !this.#others.has(member))
     // The calls double as long as they find learners that need the leader.
     const found = this.#answering.splice(0).filter((member) => this.#others.has(member)).length
-    this.#calls.beat(unserved, Math.min(FIRST_CALLS_MAX, FURTHER_CALLS_MAX + 2 * found))
+    this.#calls.beat(this.unreached, Math.min(FIRST_CALLS_MAX, FURTHER_CALLS_MAX + 2 * found))
     for (const to of this.#calls.current) ready.send({ from: id, to, term, kind: 'heartbeat', round: this.#round, commitIndex: 0 })
   }
 

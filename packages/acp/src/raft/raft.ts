@@ -95,6 +95,11 @@ export class Raft {
     return this.#leader?.served ?? []
   }
 
+  /** The learners that answer neither a feeder nor their leader, if this member is that. */
+  get unreached(): readonly MemberId[] {
+    return this.#leader?.unreached ?? []
+  }
+
   /** Whether a message only tries to reach a learner, which may be dead. */
   isCall({ kind, to }: Message): boolean {
     return kind === 'call' || (kind === 'heartbeat' && this.#leader?.serves(to) === false)

@@ -97,7 +97,7 @@ export async function groupHealthOf({ node, context: { network }, fleet: { view 
   // A follower needs a link only to its leader or feeder, and hears of the others by gossip. So does a leader of learners behind feeders.
   const needsLink = (id: NodeId): boolean =>
     role === 'leader' && (!hasFeeders || members.incoming.includes(id) || members.outgoing.includes(id))
-  const counts = (id: NodeId): boolean => (!needsLink(id) && view.isAlive(id)) || answers(id)
+  const counts = (id: NodeId): boolean => (!needsLink(id) && view.isAlive(id) && !unheard.has(id)) || answers(id)
   const hasQuorum = (voters: readonly NodeId[]): boolean => {
     const liars = protocol === 'pbft' ? Math.floor((voters.length - 1) / 3) : 0
     return voters.length === 0 || 2 * voters.filter(counts).length > voters.length + liars

@@ -35,3 +35,14 @@ test('learners behind a feeder run durable workloads, outlive it, hear of their 
   await (await writer.kv).put('key', 'with two voters')
   expect(a.group.status()).toMatchObject({ members: { incoming: ['a', reader.id] }, newcomers: [] })
 })
+
+test('the leader names a learner that gossip lists as alive, and that no feeder reaches', { timeout: 120_000 }, async () => {
+  const nodes = new TestNodes()
+  const a = await nodes.start('a', { group: { members: ['a'], fanOut: 10 } })
+  const learner = await nodes.start('l', { group: { members: [], fanOut: 10 }, join: [a.address] })
+  await acquainted(a, learner, await nodes.start('deaf', { join: [a.address] }))
+  // Only a large group goes by gossip.
+  const absent = Array.from({ length: 15 }, (_, at) => `x${at}`)
+  await eventually(() => a.group.reconfigure({ addLearners: ['deaf', 'l', ...absent] }))
+  await eventually(async () => expect(await a.operations.call('group.status')).toMatchObject({ answering: ['a', 'l'] }))
+})

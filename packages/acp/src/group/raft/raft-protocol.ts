@@ -135,7 +135,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
     const { commitIndex, configuration, feederId, hasFeeders, leaderId: leader, newcomers, role, term } = this.core
     const members = this.#membersOf(configuration)
     const { problem } = this.#disk
-    const silent = members.incoming.filter((voter) => this.core.silenceOf(voter) >= SILENT_TIMEOUTS)
+    const silent = [...members.incoming.filter((voter) => this.core.silenceOf(voter) >= SILENT_TIMEOUTS), ...this.core.unreached]
     return {
       protocol: 'raft',
       faultModel: 'crash',

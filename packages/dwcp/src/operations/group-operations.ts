@@ -3,6 +3,7 @@ import { unlessAborted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { membersOf } from '../certificates/group-members.js'
+import { ASKED_AT_ONCE } from '../fleet/ask-each.js'
 import { checkDeparture, requireKnown, snapshotEffects } from './departure-check.js'
 import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
@@ -206,7 +207,11 @@ async function reconfigure(
  * group.
  */
 async function waitForLinks(names: readonly string[], context: OperationContext): Promise<void> {
-  const { node, signal } = context
+  for (let from = 0; from < names.length; from += ASKED_AT_ONCE) await waitForBatch(names.slice(from, from + ASKED_AT_ONCE), context)
+}
+
+async function waitForBatch(names: readonly string[], context: OperationContext): Promise<void> {
+  const { fleet, node, signal } = context
   const missing = (): readonly string[] => names.filter((name) => !isLinked(name, context))
   await linkLive(names, context)
   const late = AbortSignal.timeout(LINK_MS)
@@ -221,6 +226,10 @@ async function waitForLinks(names: readonly string[], context: OperationContext)
       protocol === 'pbft'
         ? `--group ${members.incoming.join(',')} --protocol pbft --join ${address}`
         : `--group - --peer ${node.id}=${address}`
-    throw new DwcpError('ERR_CORE_UNREACHABLE', `${missing().join(', ')} cannot be reached from ${node.id}: start it with dwcp node ${how}`)
+    const absent = missing().filter((name) => !fleet.view.isAlive(name))
+    const remedy =
+      absent.length > 0 ? `start it with dwcp node ${how}` : 'it is listed as alive, so check its load and its link, and try again'
+    const named = absent.length > 0 ? absent : missing()
+    throw new DwcpError('ERR_CORE_UNREACHABLE', `${named.join(', ')} cannot be reached from ${node.id}: ${remedy}`)
   }
 }

@@ -50,6 +50,8 @@ export interface NodeTrust extends Pick<TrustStore, 'cluster' | 'authenticate' |
   /** The authorities whose certificates are accepted, in PEM, newest first. */
   authorities(): readonly string[]
   list(): TrustList
+  /** The members by their names. Unlike `list` it copies nothing, so a later admission may show in it. */
+  membersByName(): ReadonlyMap<NodeId, Member>
   /** @throws `ERR_SECURITY_LIMIT`, `ERR_SECURITY_LOCKED`, RangeError. */
   invite(options?: InviteOptions): Promise<Invitation>
   /**

@@ -158,6 +158,10 @@ class DirectoryTrust implements NodeTrust {
     }
   }
 
+  membersByName(): ReadonlyMap<NodeId, Member> {
+    return this.#refresh().names
+  }
+
   async invite(options: InviteOptions = {}): Promise<Invitation> {
     checkObject('options', options)
     const { nodeId, roles = [], group = false, lifetimeMs = INVITATION_MINUTES * MINUTE_MS } = options

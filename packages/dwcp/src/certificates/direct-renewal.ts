@@ -114,7 +114,7 @@ export function answerRenewals(context: MembershipContext, issuer: CertificateIs
     const parsed = v.safeParse(Request, text.slice(PREFIX.length))
     if (!parsed.success) throw new DwcpError('ERR_SECURITY_SIGNATURE', 'the request for a certificate cannot be read')
     const { nodeId, nowMs, request, signature } = parsed.output
-    const member = trust.list().members.find((one) => one.nodeId === nodeId)
+    const member = trust.membersByName().get(nodeId)
     const [isProved] = await trust.verify([
       { signer: nodeId, domain: DOMAIN, message: binding, signature: Buffer.from(signature, 'base64url') },
     ])

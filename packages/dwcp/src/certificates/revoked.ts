@@ -1,12 +1,10 @@
 import type { NodeId, PeerTrust } from '@dwcp/interface'
-import * as v from 'valibot'
+import type { NodeTrust } from '@dwcp/security'
 
-const Entries = v.array(v.object({ nodeId: v.string() }))
-const Listed = v.object({ members: Entries, revoked: Entries })
+/** A trust store of the user's own need not list its members. */
+export const listsMembers = (trust: PeerTrust | undefined): trust is PeerTrust & Pick<NodeTrust, 'list' | 'membersByName'> =>
+  trust !== undefined && 'membersByName' in trust
 
-/** Whether a node's key is revoked, and it has got no other. A trust store of the user's own need not list its members. */
-export function isRevoked(id: NodeId, { trust }: { readonly trust?: PeerTrust }): boolean {
-  const { output, success } = v.safeParse(Listed, trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined)
-  const has = (list: 'members' | 'revoked'): boolean => success && output[list].some(({ nodeId }) => nodeId === id)
-  return has('revoked') && !has('members')
-}
+/** Whether a node's key is revoked, and it has got no other. */
+export const isRevoked = (id: NodeId, { trust }: { readonly trust?: PeerTrust }): boolean =>
+  listsMembers(trust) && !trust.membersByName().has(id) && trust.list().revoked.some(({ nodeId }) => nodeId === id)

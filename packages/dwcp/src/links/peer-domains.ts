@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { credentialsOf, Notifier } from '@dwcp/base'
 import type { Clock, CredentialSource, NodeId, PeerTrust, Principal, TlsCredentials, TrustDomain } from '@dwcp/interface'
-import type { NodeTrust } from '@dwcp/security'
+import { listsMembers } from '../certificates/revoked.js'
 import { setBounded } from './bounded-map.js'
 import type { Network } from './network.js'
 
@@ -44,7 +44,7 @@ export class PeerDomains implements Disposable {
     const { trust } = this.#options
     const nowMs = this.#clock.monotonicMs()
     if (listsMembers(trust) && nowMs >= (this.#listed?.untilMs ?? nowMs))
-      this.#listed = { untilMs: nowMs + LISTED_MS, members: new Map(trust.list().members.map((member) => [member.nodeId, member])) }
+      this.#listed = { untilMs: nowMs + LISTED_MS, members: trust.membersByName() }
     return this.#listed?.members.get(node) ?? this.#shown(node)
   }
 
@@ -97,5 +97,3 @@ export class PeerDomains implements Disposable {
     }
   }
 }
-
-const listsMembers = (trust: PeerTrust | undefined): trust is PeerTrust & Pick<NodeTrust, 'list'> => trust !== undefined && 'list' in trust

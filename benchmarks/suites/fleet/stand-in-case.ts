@@ -19,12 +19,14 @@ export interface StandInSize extends Pick<RunPlan, 'restMs' | 'gapMs'> {
 }
 
 const SIGNATURE = 'verifying a signature on this host'
-const CHANGES = ['a changed record', 'a changed claim', 'an admission', 'a new class']
+const REPEATED = ['a changed record', 'a changed claim', 'an admission']
+const CHANGES = [...REPEATED, 'a new class']
 const OF_EACH_ROLE = {
   'processor at rest': 'ms/s',
   'traffic at rest': 'B/s',
   memory: 'MiB',
   ...Object.fromEntries(CHANGES.map((what) => [`processor for ${what}`, 'ms'])),
+  ...Object.fromEntries(REPEATED.map((what) => [`median processor for ${what}`, 'ms'])),
   ...Object.fromEntries(CHANGES.map((what) => [`traffic for ${what}`, 'KiB'])),
 }
 const UNITS = {

@@ -28,8 +28,13 @@ interface Period {
   /** Undefined if the learners have changed places meanwhile. */
   readonly feeder: string | undefined
   readonly seconds: number
-  used(id: string, cost: keyof Usage): number
+  used(id: string, cost: Cost): number
 }
+
+/** `medianMs` is the processor time that a period would have taken if each of its gaps had cost what the median one did. */
+type Cost = keyof Usage | 'medianMs'
+/** The processor time of each real node in each gap, in ms/s. */
+type Rates = ReadonlyMap<string, readonly number[]>
 
 export const ROLES = ['member', 'feeder', 'voter', 'leader'] as const
 /** A node drops the rumours of a peer that has used up its budget, which has room again by then. */
@@ -108,7 +113,8 @@ export class StandInRun {
 
   async rest(step: Step): Promise<Measurement> {
     const fleet = this.#fleet
-    const rest = await this.#during(step, () => step.sleep(this.#plan.restMs))
+    const { gapMs, restMs } = this.#plan
+    const rest = await this.#during(step, () => this.#gaps(step, Math.ceil(restMs / gapMs)))
     const bytes = new Map<string, number>()
     for (const id of fleet.running) bytes.set(id, await fleet.ask<number>(id, 'residentBytes'))
     this.#rest = rest
@@ -332,20 +338,34 @@ export class StandInRun {
     change: (at: number) => Promise<void>,
     whyNot: () => Promise<string | undefined>,
   ): Promise<Measurement> {
-    const { gapMs, newcomers } = this.#plan
-    const changeAll = async (): Promise<void> => {
-      for (const at of newcomers.keys()) await Promise.all([change(at), step.sleep(gapMs)])
+    const times = this.#plan.newcomers.length
+    const busy = await this.#during(step, () => this.#gaps(step, times, change), whyNot)
+    const medians = byRole(`median processor for ${what}`, busy, (id) => this.#aboveRest(busy, id, 'medianMs') / times)
+    return { ...this.#costs(what, busy, times), ...medians }
+  }
+
+  /** Lets so many gaps pass, each of which begins with a change if there is one. */
+  async #gaps(step: Step, count: number, change?: (at: number) => Promise<void>): Promise<Rates> {
+    const rates = new Map<string, number[]>()
+    let before = await this.#fleet.usage()
+    for (let at = 0; at < count; at++) {
+      const beganMs = performance.now()
+      await Promise.all([change?.(at), step.sleep(this.#plan.gapMs)])
+      const after = await this.#fleet.usage()
+      for (const [id, { processorMs }] of after)
+        rates.getOrInsert(id, []).push((processorMs - (before.get(id)?.processorMs ?? Number.NaN)) / secondsSince(beganMs))
+      before = after
     }
-    return this.#costs(what, await this.#during(step, changeAll, whyNot), newcomers.length)
+    return rates
   }
 
   /** The period lasts until `whyNot` gives no reason. The last look of that, which may list the whole fleet, is not part of it. */
-  async #during(step: Step, work: () => Promise<void>, whyNot?: () => Promise<string | undefined>): Promise<Period> {
+  async #during(step: Step, work: () => Promise<Rates | void>, whyNot?: () => Promise<string | undefined>): Promise<Period> {
     const { leader, term } = await this.#leader(step)
     const firstFeeder = await this.#feeder(step)
     const before = await this.#fleet.usage()
     const beganMs = performance.now()
-    await work()
+    const rates = await work()
     let after = before
     let seconds = 0
     await step.until(async () => {
@@ -355,7 +375,11 @@ export class StandInRun {
     })
     if ((await this.#leader(step)).term !== term) step.giveUp('the group has had an election, so no node was its leader throughout')
     const feeder = (await this.#feeder(step)) === firstFeeder ? firstFeeder : undefined
-    return { leader, feeder, seconds, used: (id, cost) => (after.get(id)?.[cost] ?? Number.NaN) - (before.get(id)?.[cost] ?? Number.NaN) }
+    const used: Period['used'] = (id, cost) =>
+      cost === 'medianMs'
+        ? seconds * quantileOf(rates?.get(id) ?? [], 0.5)
+        : (after.get(id)?.[cost] ?? Number.NaN) - (before.get(id)?.[cost] ?? Number.NaN)
+    return { leader, feeder, seconds, used }
   }
 
   #costs(what: string, busy: Period, times: number): Measurement {
@@ -366,7 +390,7 @@ export class StandInRun {
   }
 
   /** If the nodes have changed their roles since the rest, each is compared with the one that had its role then. */
-  #aboveRest(busy: Period, id: string, cost: keyof Usage): number {
+  #aboveRest(busy: Period, id: string, cost: Cost): number {
     const rest = this.#rest
     if (rest === undefined) throw new Error('the cost at rest must be measured first')
     const role = VOTERS.includes(id) ? 'leader' : 'feeder'

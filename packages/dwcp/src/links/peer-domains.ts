@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { credentialsOf, Notifier } from '@dwcp/base'
 import type { Clock, CredentialSource, NodeId, PeerTrust, Principal, TlsCredentials, TrustDomain } from '@dwcp/interface'
-import { listsMembers } from '../certificates/revoked.js'
+import type { NodeTrust } from '@dwcp/security'
 import { setBounded } from './bounded-map.js'
 import type { Network } from './network.js'
 
@@ -97,3 +97,7 @@ export class PeerDomains implements Disposable {
     }
   }
 }
+
+/** A trust store of the user's own need not list its members. */
+export const listsMembers = (trust: PeerTrust | undefined): trust is PeerTrust & Pick<NodeTrust, 'list' | 'membersByName'> =>
+  trust !== undefined && 'membersByName' in trust

@@ -155,8 +155,12 @@ export class Scheduler {
     return rules.whyNotOn(workload, node)
   }
 
-  /** @throws `ERR_CORE_NO_ROOM` if the group's rules keep the workload off the node. */
-  requireAllowed(workload: WorkloadId, node: NodeId, signal?: AbortSignal): Promise<void> {
+  /** @throws `ERR_CORE_NO_ROOM` if the node runs without the group, or the group's rules keep the workload off it. */
+  async requireAllowed(workload: WorkloadId, node: NodeId, signal?: AbortSignal): Promise<void> {
+    const { group, view } = this.#parts
+    // Such a node would record its ownership only for itself, and the group would start the workload a second time.
+    if (group !== undefined && view.metadata(node)?.isInGroup === false)
+      throw noRoom(workload, { [node]: 'it was started without --group' })
     return requireAllowed(this.#parts, workload, node, signal)
   }
 

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadWorkload } from '../../src/entries/samples.ts'
 import { enroll, foundCluster, openIdentity, openTrustStore } from '../../src/entries/security.ts'
 import { joinCluster, type NodeOptions } from '../../src/index.ts'
-import { TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 
@@ -21,6 +21,20 @@ test('the first durable workload, long command and strong write need no learner,
   expect((await (await away.kv).get('long'))?.value).toHaveLength(600_000)
   expect(await away.state.map('players').get('ann', { consistency: 'strong' })).toBe(1)
   expect(await away.ownership.current('w')).toMatchObject({ owner: 'a', keepers: ['a'] })
+})
+
+test('a member that was started without its group gets no workload, which the group would not know of', async () => {
+  const nodes = new TestNodes()
+  const a = await nodes.start('a', { group: { members: ['a'] } })
+  const loose = await nodes.start('loose', { join: [a.address] })
+  await acquainted(a, loose)
+  await eventually(() => a.group.reconfigure({ addLearners: ['loose'] }))
+  const program = await loadWorkload('kv')
+  const refusal = { code: 'ERR_CORE_NO_ROOM', message: expect.stringContaining('without --group') }
+  await expect(a.run(program, { id: 'w', on: 'loose', durable: { replicas: 0 } })).rejects.toMatchObject(refusal)
+  await a.run(program, { id: 'w' })
+  await expect(a.migrate('w', 'loose')).rejects.toMatchObject(refusal)
+  expect(loose.workloads()).toEqual([])
 })
 
 test('tokens for the group add voters until there are five, and then learners', async () => {

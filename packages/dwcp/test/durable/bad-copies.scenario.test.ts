@@ -47,7 +47,7 @@ async function openStage(names: readonly string[], options: Partial<NodeOptions>
     start,
     durableOf,
     /** Starts a workload on a, and gives it a value by which its files can be found. Only with `isLogged` does no checkpoint have that. */
-    async run(id: string, { isShard = false, isLogged = false, replicas = 1 } = {}) {
+    async run(id: string, { isShard = false, isLogged = false, replicas = Math.min(1, nodes.length - 1) } = {}) {
       const value = randomBytes(24).toString('hex')
       values.set(id, value)
       await nodes[0]?.run(isShard ? rooms : store, { id, durable: { takeOverMs: 10_000, replicas } })

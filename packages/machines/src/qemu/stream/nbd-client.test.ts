@@ -53,7 +53,7 @@ test.skipIf(hasNoServer || pipeBackend().kind !== 'native').for([
   await expect(client.write([{ offsetBytes: 0, lengthBytes: 4096, bytes }])).rejects.toMatchObject(refusal)
   const sockets = await NbdClient.openForPipe(open, 'disk', 1)
   await using file = await openFile(process.execPath)
-  const runs = copyRuns(fileSource(file.fd, 0), nbdSink(sockets, 4096, diskRefusal), { pages: Uint32Array.of(0) })
+  const runs = copyRuns(fileSource(file.fd, 0), nbdSink(sockets, 4096, diskRefusal), { pages: Uint32Array.of(0), threads: 1 })
   await expect(runs.next()).rejects.toMatchObject(refusal)
 })
 

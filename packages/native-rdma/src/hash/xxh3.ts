@@ -5,13 +5,14 @@ import { withAddonError } from '../addon/native-job.js'
 import { DIGEST_BYTES, digestsOf, type Hash } from './hash-contract.js'
 
 export function nativeHash(addon: Addon, backend: Backend): Hash {
+  // V8 must give a small array a buffer of its own before the addon can write to it, which costs more than hashing a short message.
+  const written = new Uint8Array(DIGEST_BYTES)
   return {
     backend,
     xxh3_128(bytes) {
       checkBytes('bytes', bytes)
-      const digest = new Uint8Array(DIGEST_BYTES)
-      addon.hash(bytes, digest)
-      return digest
+      addon.hash(bytes, written)
+      return written.slice()
     },
     xxh3_128Async(bytes) {
       checkBytes('bytes', bytes)

@@ -70,11 +70,14 @@ export function encodeOpenHead(hash: Hash, frame: StreamFrame): Buffer {
 }
 
 export function isOpenHead(hash: Hash, bytes: Buffer): boolean {
-  return bytes.compare(checkOf(hash, bytes), 0, OPEN_HEAD_BYTES - CHECKED_BYTES, CHECKED_BYTES, OPEN_HEAD_BYTES) === 0
+  return hasAt(bytes, CHECKED_BYTES, checkOf(hash, bytes))
 }
 
+/** For `compare` or `subarray`, V8 would first give the digest a buffer of its own, which costs more than computing it. */
+export const hasAt = (head: Buffer, start: number, digest: Uint8Array): boolean => digest.every((byte, at) => byte === head[start + at])
+
 const checkOf = (hash: Hash, head: Buffer): Uint8Array =>
-  hash.xxh3_128(head.subarray(0, CHECKED_BYTES)).subarray(0, OPEN_HEAD_BYTES - CHECKED_BYTES)
+  hash.xxh3_128(head.subarray(0, CHECKED_BYTES)).slice(0, OPEN_HEAD_BYTES - CHECKED_BYTES)
 
 export function checkFrame(frame: StreamFrame): void {
   checkObject('frame', frame)

@@ -1,7 +1,7 @@
 import { isArrayBuffer } from 'node:util/types'
 import type { Hash } from '../hash/hash-contract.js'
 import { STREAM_END, type StreamSettings } from './stream-contract.js'
-import { decodeHead, HEAD_BYTES, type Head, isOpenHead, OPEN_HEAD_BYTES, type ReceivedStreamFrame } from './stream-frame.js'
+import { decodeHead, HEAD_BYTES, type Head, hasAt, isOpenHead, OPEN_HEAD_BYTES, type ReceivedStreamFrame } from './stream-frame.js'
 import { Opener, TAG_BYTES } from './stream-seal.js'
 
 /**
@@ -65,7 +65,7 @@ export class StreamParser {
     const body = this.#opener && head.bodyBytes > 0 ? this.#opener.body(came) : came
     if (!body) return STREAM_END.forged
     const digest = this.#hash.xxh3_128(body)
-    const intact = this.#opener !== undefined || this.#headBytes.compare(digest, 0, 16, HEAD_BYTES, HEAD_BYTES + 16) === 0
+    const intact = this.#opener !== undefined || hasAt(this.#headBytes, HEAD_BYTES, digest)
     const { type, id, sequence, ack } = head
     take({ type, id, sequence, ack, body: inOwnBuffer(body), digest, intact })
     return STREAM_END.open

@@ -25,7 +25,7 @@ variable "ami" {
 variable "install" {
   description = "The shell command that puts dwcp on the PATH. Give \"true\" if the image has it."
   type        = string
-  default     = "npm install --global @dwcp/cli@3.4.0"
+  default     = "npm install --global @dwcp/cli@3.5.0"
 }
 
 variable "instance_type" {

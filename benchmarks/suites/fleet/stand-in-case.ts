@@ -74,7 +74,7 @@ const RUN_MS = 900_000
 const LOOK_MS_PER_NODE = 0.1
 const LOOK_MS_MIN = 100
 
-/** What three voters and two learners pay in a large fleet, whose other members are stand-ins. */
+/** What three voters and three learners pay in a large fleet, whose other members are stand-ins. */
 export const standInCase = (name: string, size: StandInSize): Case => ({
   name,
   metrics: METRICS,
@@ -93,7 +93,7 @@ export const standInCase = (name: string, size: StandInSize): Case => ({
     })
     const released = process.env['DWCP_RELEASED']
     return {
-      data: { kind: `${size.nodes} admitted nodes with TLS, of which five are real, and all but the three voters are learners`, bytes: 0 },
+      data: { kind: `${size.nodes} admitted nodes with TLS, of which six are real, and all but the three voters are learners`, bytes: 0 },
       contenders: [contender('dwcp', THIS_BUILD), ...(released === undefined ? [] : [contender('last release', released)])],
       [Symbol.asyncDispose]: async () => undefined,
     }

@@ -16,10 +16,12 @@ export interface Usage {
 export type GroupStatus = ReturnType<DwcpNode['group']['status']>
 
 export const VOTERS: readonly [string, ...string[]] = ['v1', 'v2', 'v3']
-/** One learner is there before the stand-ins, and one joins them. Their names come first, so one share has both: the first feeds the second. */
 export const EARLY = 'early'
+export const SECOND = 'early-too'
 export const RECENT = 'fresh'
-export const REAL_NODES: readonly string[] = [...VOTERS, EARLY, RECENT]
+/** Two are there before the stand-ins, and one joins them. Their names come first, so one share has all, and they feed each other. */
+export const LEARNERS: readonly string[] = [EARLY, SECOND, RECENT]
+export const REAL_NODES: readonly string[] = [...VOTERS, ...LEARNERS]
 /** The labels of the node that runs the classes. */
 export const WORKER = { role: 'worker' } as const
 const PORT = 7400

@@ -61,7 +61,9 @@ export class StandInLearner {
     const { from, isAsking, leader, round, share } = message
     this.#fedMs = performance.now()
     const hasRealLearner = share !== undefined && share.first < STAND_IN
-    this.#deputy = hasRealLearner ? this.#realNodes().find((id) => id >= share.first && id < STAND_IN) : undefined
+    this.#deputy = hasRealLearner
+      ? this.#realNodes().find((id) => id >= share.first && id < STAND_IN && !share.feeders.includes(id))
+      : undefined
     this.#isHidden = hasRealLearner || from !== leader
     this.range = share && !hasRealLearner ? share : { first: this.#id, last: this.#id }
     return isAsking || isFirst || hasRealLearner ? [this.#report(message, round)] : []

@@ -1,10 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { SpecList } from '@dwcp/control'
 import type { FleetMember } from '@dwcp/core'
 import { quantileOf } from '../../../harness/statistics.js'
 import type { Measurement } from '../../../harness/suite.js'
 import { type Admitted, type Authority, STAND_IN } from './population.js'
 import { type StandIn, WORKLOADS_EACH } from './stand-in.js'
-import { EARLY, type GroupStatus, RECENT, type StandInFleet, type Usage, VOTERS, WORKER } from './stand-in-fleet.js'
+import { EARLY, type GroupStatus, LEARNERS, RECENT, SECOND, type StandInFleet, type Usage, VOTERS, WORKER } from './stand-in-fleet.js'
 import type { Range } from './stand-in-learner.js'
 import type { Step } from './step.js'
 
@@ -22,11 +23,11 @@ export interface RunPlan {
   readonly gapMs: number
 }
 
-/** What each real node has used in some time, and which of them has led and fed. */
+/** What each real node has used in some time, and in which role. */
 interface Period {
   readonly leader: string
-  /** Undefined if the learners have changed places meanwhile. */
-  readonly feeder: string | undefined
+  /** The learners have none if they have changed places meanwhile. */
+  readonly roles: Roles
   readonly seconds: number
   used(id: string, cost: Cost): number
 }
@@ -36,7 +37,9 @@ type Cost = keyof Usage | 'medianMs'
 /** The processor time of each real node in each gap, in ms/s. */
 type Rates = ReadonlyMap<string, readonly number[]>
 
-export const ROLES = ['member', 'feeder', 'voter', 'leader'] as const
+export const ROLES = ['member', 'feeder', 'feeder of feeders', 'voter', 'leader'] as const
+type Role = (typeof ROLES)[number]
+type Roles = ReadonlyMap<string, Role>
 /** A node drops the rumours of a peer that has used up its budget, which has room again by then. */
 const TELL_AGAIN_MS = 10_000
 /** The neighbours of the dead find them within so many seconds, and not all at once. */
@@ -44,7 +47,6 @@ const ACCUSING_SECONDS = 5
 const WRITE_RETRY_MS = 50
 /** A node that does less than this share of what it did just before has not settled. Smaller differences are noise. */
 const SETTLED_RATIO = 0.7
-const LEARNERS = [EARLY, RECENT]
 
 /** The steps of one run. Each returns its figures, once it has seen its result on the real nodes. */
 export class StandInRun {
@@ -59,8 +61,8 @@ export class StandInRun {
 
   /** Stand-ins report no versions of commands, so the group must have raised its own before they come. The first class does that. */
   async found(step: Step): Promise<Measurement> {
-    for (const id of [...VOTERS, EARLY]) await this.#fleet.start(id)
-    await this.#addLearners(step, [EARLY])
+    for (const id of [...VOTERS, EARLY, SECOND]) await this.#fleet.start(id)
+    await this.#addLearners(step, [EARLY, SECOND])
     await this.#declare(step, 'first', this.#plan.programs.first)
     return {}
   }
@@ -84,7 +86,7 @@ export class StandInRun {
     return { 'all learners follow': secondsSince(beganMs) }
   }
 
-  /** Starts the second real learner. It has joined when it lists all nodes and workloads, and a write of it has been committed. */
+  /** Starts the last real learner. It has joined when it lists all nodes and workloads, and a write of it has been committed. */
   async join(step: Step, what: 'a join' | 'a restart'): Promise<Measurement> {
     const fleet = this.#fleet
     if (what === 'a restart') await fleet.kill(RECENT)
@@ -218,7 +220,9 @@ export class StandInRun {
 
   async killFeeder(step: Step): Promise<Measurement> {
     if (!this.#plan.hasFeeders) return {}
-    return { "a feeder dies: a learner's write commits": await this.#writeWithout(step, await this.#feeder(step)) }
+    const roles = await this.#learnerRoles(step)
+    const [highest = EARLY] = [...nodesIn(roles, 'feeder of feeders'), ...nodesIn(roles, 'feeder')]
+    return { "a feeder dies: a learner's write commits": await this.#writeWithout(step, highest) }
   }
 
   /** Kills a node, while the real learners that are left write. @returns the seconds until the slower one's write is committed. */
@@ -234,14 +238,16 @@ export class StandInRun {
     return seconds
   }
 
-  /** The real learner that feeds the other. They change places if the feeder lags, and may do so under a new leader. */
-  async #feeder(step: Step): Promise<string> {
-    if (!this.#plan.hasFeeders) return EARLY
-    const found = Promise.withResolvers<string>()
+  /** Waits until one real learner feeds the others, or their feeder. They change places if one lags, and may do so under a new leader. */
+  async #learnerRoles(step: Step): Promise<Roles> {
+    if (!this.#plan.hasFeeders) return new Map(LEARNERS.map((id) => [id, 'member']))
+    const found = Promise.withResolvers<Roles>()
     await step.until(async () => {
       const statuses = await Promise.all(LEARNERS.map((id) => this.#fleet.ask<GroupStatus>(id, 'groupStatus')))
-      const feeder = LEARNERS.find((id) => statuses.some((status) => status.feeder === id))
-      if (feeder !== undefined) return found.resolve(feeder)
+      const fedBy = (id: string): readonly string[] => LEARNERS.filter((_, at) => statuses[at]?.feeder === id)
+      const roleOf = (id: string): Role =>
+        fedBy(id).flatMap(fedBy).length > 0 ? 'feeder of feeders' : fedBy(id).length > 0 ? 'feeder' : 'member'
+      if (LEARNERS.flatMap(fedBy).length === LEARNERS.length - 1) return found.resolve(new Map(LEARNERS.map((id) => [id, roleOf(id)])))
       const sources = statuses.map((one) => one.feeder ?? (one.leader ? 'no feeder' : 'nobody'))
       return `the real learners got the log from ${sources.join(' and ')}`
     })
@@ -362,7 +368,7 @@ export class StandInRun {
   /** The period lasts until `whyNot` gives no reason. The last look of that, which may list the whole fleet, is not part of it. */
   async #during(step: Step, work: () => Promise<Rates | void>, whyNot?: () => Promise<string | undefined>): Promise<Period> {
     const { leader, term } = await this.#leader(step)
-    const firstFeeder = await this.#feeder(step)
+    const learners = await this.#learnerRoles(step)
     const before = await this.#fleet.usage()
     const beganMs = performance.now()
     const rates = await work()
@@ -374,12 +380,13 @@ export class StandInRun {
       return whyNot?.()
     })
     if ((await this.#leader(step)).term !== term) step.giveUp('the group has had an election, so no node was its leader throughout')
-    const feeder = (await this.#feeder(step)) === firstFeeder ? firstFeeder : undefined
+    const roles = new Map(isDeepStrictEqual(await this.#learnerRoles(step), learners) ? learners : [])
+    for (const id of VOTERS) roles.set(id, id === leader ? 'leader' : 'voter')
     const used: Period['used'] = (id, cost) =>
       cost === 'medianMs'
         ? seconds * quantileOf(rates?.get(id) ?? [], 0.5)
         : (after.get(id)?.[cost] ?? Number.NaN) - (before.get(id)?.[cost] ?? Number.NaN)
-    return { leader, feeder, seconds, used }
+    return { leader, roles, seconds, used }
   }
 
   #costs(what: string, busy: Period, times: number): Measurement {
@@ -393,22 +400,18 @@ export class StandInRun {
   #aboveRest(busy: Period, id: string, cost: Cost): number {
     const rest = this.#rest
     if (rest === undefined) throw new Error('the cost at rest must be measured first')
-    const role = VOTERS.includes(id) ? 'leader' : 'feeder'
-    const alike = (id === busy[role] ? rest[role] : id === rest[role] ? busy[role] : id) ?? id
+    const role = busy.roles.get(id)
+    const [alike = id] = rest.roles.get(id) === role ? [] : nodesIn(rest.roles, role)
     return busy.used(id, cost) - (busy.seconds / rest.seconds) * rest.used(alike, cost)
   }
 }
 
 const secondsSince = (beganMs: number): number => (performance.now() - beganMs) / 1000
 
-/** A voter is the mean of the two who do not lead. */
-function byRole(figure: string, { feeder, leader }: Period, ofNode: (id: string) => number): Measurement {
-  const nodes = {
-    member: LEARNERS.filter((id) => id !== feeder),
-    feeder: LEARNERS.filter((id) => id === feeder),
-    voter: VOTERS.filter((id) => id !== leader),
-    leader: [leader],
-  }
-  const roles = ROLES.filter((role) => feeder !== undefined || role === 'voter' || role === 'leader')
-  return Object.fromEntries(roles.map((role) => [`${figure}: ${role}`, quantileOf(nodes[role].map(ofNode), 0.5)]))
+const nodesIn = (roles: Roles, role: Role | undefined): readonly string[] => [...roles.keys()].filter((id) => roles.get(id) === role)
+
+/** Where several nodes have a role, its figure is their median. */
+function byRole(figure: string, { roles }: Period, ofNode: (id: string) => number): Measurement {
+  const taken = ROLES.filter((role) => nodesIn(roles, role).length > 0)
+  return Object.fromEntries(taken.map((role) => [`${figure}: ${role}`, quantileOf(nodesIn(roles, role).map(ofNode), 0.5)]))
 }

@@ -11,6 +11,8 @@ import type { Index, MemberId } from './quorum.js'
 export const ALL_LEARNERS = 'all'
 /** No further entries go out while so many bytes are unanswered. A hundred large copies at once would hold up a leader's heartbeats. */
 const IN_FLIGHT_BYTES_MAX = 4_194_304
+/** The most feeders that one member feeds. Each costs it a copy of every entry, and a leader also has the voters and the control loop. */
+const FEEDERS_MAX = 16
 
 /**
  * Passes the committed log on to a share of the learners, but itself to at most `fanOut` of them. It splits a larger share into branches,
@@ -107,11 +109,11 @@ export class Feeder {
     return branch?.members.includes(member) ? branch : undefined
   }
 
-  /** Makes as few branches as their heads can feed by themselves, which leaves the leader room for the learners that no feeder reaches. */
+  /** Makes as few branches as their heads can feed by themselves. If that takes too many, the heads split theirs again. */
   #split(configuration: Configuration): void {
     const { fanOut } = this.#options
     const learners = this.#learnersOfShare(configuration)
-    const count = learners.length <= fanOut ? learners.length : Math.min(fanOut, Math.ceil(learners.length / (fanOut + 1)))
+    const count = learners.length <= fanOut ? learners.length : Math.min(fanOut, FEEDERS_MAX, Math.ceil(learners.length / (fanOut + 1)))
     const startOf = (at: number): number => Math.floor((at * learners.length) / count)
     const former = new Map(this.#branches.map((branch) => [branch.head?.id ?? branch.members[0], branch]))
     this.#branches = Array.from({ length: count }, (_, at) => {

@@ -100,7 +100,7 @@ test.each([6, 30, 31, 200])('each of %i learners gets an entry once and within 2
   expect([fleet.behind, fleet.learners.filter((id) => fleet.raft(id).leaderId !== 'a')]).toEqual([[], []])
 })
 
-test('the leader of 10,000 learners sends 100 of them two messages a second, and nothing to the others', () => {
+test('the leader of 10,000 learners sends 16 of them two messages a second, and nothing to the others', () => {
   const stage = new Stage()
   const learners = Array.from({ length: 10_000 }, (_, at) => `l${at}`)
   const leader = stage.add('a', { voters: ['a'], learners })
@@ -114,7 +114,7 @@ test('the leader of 10,000 learners sends 100 of them two messages a second, and
       leader.step({ from: to, to: 'a', term, kind: 'follow', ...end, ...traits })
     }
   }
-  expect([new Set(sent.map(({ to }) => to)).size, sent.length, leader.served]).toEqual([100, 100 * 2 * 4, []])
+  expect([new Set(sent.map(({ to }) => to)).size, sent.length, leader.served]).toEqual([16, 16 * 2 * 4, []])
 })
 
 test('a leader whose 10,000 learners are slow to answer calls one of each share, and then 20 a second', () => {
@@ -158,6 +158,16 @@ test('a feeder that falls silent is replaced within 2.5 s, and one whose link br
   fleet.stage.cut.clear()
   fleet.pass(3000)
   expect([fleet.behind, fleet.servedLearners]).toEqual([[], []])
+})
+
+test('beyond 16 shares feeders feed feeders, and one of those that falls silent is replaced as soon', () => {
+  const fleet = new Fleet(400, 20)
+  const { feeder, share } = fleet.branch
+  expect([fleet.fedBy('a').length, share.map((id) => fleet.fedBy(id).length)]).toEqual([16, [11, 11]])
+  fleet.stage.cut.add(feeder)
+  fleet.write()
+  fleet.pass(2500)
+  expect([fleet.behind, fleet.servedLearners]).toEqual([[feeder], []])
 })
 
 test('a feeder that has just acknowledged a large entry may be silent for longer, but for at most 5 s', () => {

@@ -225,7 +225,7 @@ export class StandInRun {
     return { "a feeder dies: a learner's write commits": await this.#writeWithout(step, highest) }
   }
 
-  /** Kills a node, while the real learners that are left write. @returns the seconds until the slower one's write is committed. */
+  /** Kills a node, while the real learners that are left write. @returns the seconds until the slowest one's write is committed. */
   async #writeWithout(step: Step, victim: string): Promise<number> {
     const fleet = this.#fleet
     const writes = LEARNERS.filter((id) => id !== victim).map((id) => ({ id, name: `${id} without ${victim}` }))

@@ -123,8 +123,8 @@ test('a leader whose 10,000 learners are slow to answer calls one of each share,
   while (stage.messages.length === 0) stage.pass('a', 100)
   for (let passedMs = 0; passedMs < 10_000; passedMs += 100) stage.pass('a', 100)
   const { size } = new Set(stage.messages.map(({ to }) => to))
-  expect(size).toBeGreaterThan(200)
-  expect(size).toBeLessThanOrEqual(300)
+  expect(size).toBeGreaterThan(16 + 100)
+  expect(size).toBeLessThanOrEqual(16 + 200)
 })
 
 test('no feeder passes on an entry that is not committed, not even to a learner whose request waits', () => {

@@ -197,13 +197,15 @@ export class Starter {
   }
 
   /** A new start would pass for the lost workload, and its last copy would be deleted as a leftover. */
-  async #requireNotLost({ fields, hasDisks, isOff, workload }: Launch, signal: AbortSignal | undefined): Promise<void> {
-    const { closing, disks, ownership, rules, statuses } = this.#parts
+  async #requireNotLost({ fields, hasDisks, isOff, needs, workload }: Launch, signal: AbortSignal | undefined): Promise<void> {
+    const { closing, disks, ownership, room, rules, statuses } = this.#parts
     if (isOff) return
     if (fields['isCheckpoint'] === true) return this.#requireNoLeftover(workload)
     // The choice of disks decides about a machine that has had some, and knows the commands that give them up.
     if (hasDisks && (fields['useDisks'] !== undefined || rules.hadDisks(workload) || disks.heardOf(workload).all.length > 0)) return
     const isLost = (): boolean => statuses.lost(workload).length > 0
+    // A node whose disk has failed cannot ask the group, and would name that as the cause.
+    room.require(workload, needs)
     // This member may not have heard of a burial yet.
     await unlessAborted(signal, ownership.current(workload))
     if (!isLost()) return

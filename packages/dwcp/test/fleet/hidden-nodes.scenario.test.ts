@@ -112,13 +112,13 @@ test('a group of hidden members finds together from its address books', async ()
 })
 
 test('a relay serves only those who keep the right', async () => {
-  const as = await identities('a', 'app', 'guest')
+  const as = await identities('a', 'app', 'guest-request')
   const nodes = new TestNodes()
   const relay = await nodes.start('op', { ...as('op'), rights: { relay: 'trusted' } })
   const a = await nodes.start('a', { ...as('a'), ...(await hidden()), join: [relay.address] })
   await a.run(module, { id: 'store' })
   expect((await (await clientOf(relay, as('app'))).request('store', kv.count())).node).toBe('a')
-  const guest = await clientOf(relay, as('guest'))
+  const guest = await clientOf(relay, as('guest-request'))
   await eventually(() => expect(guest.request('store', kv.count(), { timeoutMs: 1000 })).rejects.toThrow('"op" does not relay to "a"'))
 })
 

@@ -47,7 +47,7 @@ export const RAFT_DEFAULTS: RaftOptions = {
 export const CORE_DEFAULTS: CoreOptions = {
   ...RAFT_DEFAULTS,
   longestTimeouts: 1,
-  // So many cost a member about 2 % of a core.
+  // So many cost a member a few percent of a core at rest.
   fanOut: 100,
   isHidden: () => false,
   isGone: () => false,

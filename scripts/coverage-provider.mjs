@@ -20,4 +20,5 @@ async function getProvider() {
   })()
 }
 
-export default { ...v8, getProvider }
+// The module keeps its inspector session in itself. A copy would lose that whenever a test resets the modules, and so loads this file anew.
+export default Object.assign(v8, { getProvider })

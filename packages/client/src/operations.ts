@@ -73,7 +73,7 @@ export interface Operations {
   /** Makes a disk of a virtual machine larger while its guest runs. `disk` is its name, or its number from 0. */
   'grow-disk': { args: { workload: string; disk?: number | string | undefined; sizeBytes: number; uid?: string | undefined; expectedNode?: string | undefined }; result: { condition: string; sizeBytes: number }; event: never }
   /** Keeps options for the next start of a machine that is on and was made from a disk image. `run-machine` calls it, and `inline` has the options of that. The machine of a container image keeps none, and names those that it has not as `unlike`. */
-  'change-machine': { args: { workload: string; inline: Record<string, unknown>; uid?: string | undefined; expectedNode?: string | undefined }; result: { condition: string; pending?: string; ignored?: string; unlike?: ReadonlyArray<string> }; event: never }
+  'change-machine': { args: { workload: string; inline: Record<string, unknown>; uid?: string | undefined; expectedNode?: string | undefined }; result: { condition?: string; pending?: string; ignored?: string; unlike?: ReadonlyArray<string> }; event: never }
   /** Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first. */
   'console.read': { args: { workload: string; from?: number | undefined; waitMs?: number | undefined; uid?: string | undefined; expectedNode?: string | undefined }; result: { data: string; position: number; next: number }; event: never }
   /** Types on the serial console of a virtual machine. */

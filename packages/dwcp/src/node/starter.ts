@@ -75,10 +75,11 @@ export class Starter {
     const launch = await inspecting.catch(() => given)
     const diskHolder = await disks.homeOf(launch, isAuto ? undefined : on)
     const target = diskHolder === undefined || (on === undefined && diskHolder === this.#self) ? on : diskHolder
-    if ((target ?? this.#self) === this.#self) await inspecting
     // Nodes that know each other only as peers could always use the same names, and programs rely on that.
     const asksFleet = on !== undefined || (id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined))
     const start = async (each: Launch): Promise<StartedWorkload> => {
+      // What this node lacks is no reason to refuse a durable workload that runs elsewhere already.
+      if ((target ?? this.#self) === this.#self) await inspecting
       await this.#settleDoubt(each.workload, signal)
       if (diskHolder !== undefined && target === diskHolder && target !== on)
         return {

@@ -18,9 +18,9 @@ export const scratchOf = ({ directory }: MachineFiles): string => `${directory}.
 export async function receiveImage(archive: WorkloadImage, folder: string): Promise<Image> {
   const tooLarge = (): Error => badImage(`it is larger than the limit of ${sizeText(MAX_IMAGE_BYTES)}`)
   if (archive.lengthBytes > MAX_IMAGE_BYTES) throw tooLarge()
+  await mkdir(folder, { recursive: true, mode: 0o700 })
   using room = new DiskRoom('the image', folder)
   await room.reserve(archive.lengthBytes)
-  await mkdir(folder, { recursive: true, mode: 0o700 })
   const path = join(folder, 'image.tar')
   await using file = await open(path, 'w')
   let lengthBytes = 0

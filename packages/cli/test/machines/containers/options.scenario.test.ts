@@ -108,7 +108,8 @@ describe.skipIf(!canBoot)('the machine of an image', { timeout: 900_000 }, () =>
     ])
     await on('b', 'stop', 'app')
     await on('b', 'backup restore', '--from', directoryOf('backups'), '--workload', 'app', '--as', 'copy', '--yes')
-    await logged('b', 'boot 3 has of-three and api.', 'copy')
+    // The copy has the volumes of the backup, but may call only what its original may call now.
+    await logged('b', 'boot 3 has of-three and .', 'copy')
   })
 
   test('leaves nothing of a deleted volume in an old copy, nor for a new volume after a crash', async () => {

@@ -56,7 +56,7 @@ export const ORDER_OPERATIONS: Operations = {
     isForTenants: false,
     audited: ['workload'],
     args: v.object({ workload: Text, inline: v.record(v.string(), v.unknown(), 'it must be an object') }),
-    result: v.object({ ...Outcome.entries, pending: v.optional(Text), ignored: v.optional(v.string()), unlike: v.optional(v.array(Text)) }),
+    result: v.partial(v.object({ ...Outcome.entries, pending: Text, ignored: v.string(), unlike: v.array(Text) })),
     handle(args, context) {
       const { workload } = args
       const change = context.runtime.table.find(workload)?.orders?.['change-machine']

@@ -53,7 +53,7 @@ describe('groups', () => {
 
   test('a member that was given up refuses to start, and a survivor tells one that has not heard of it', LONG, async () => {
     expect(await refusalOf('west', 'west', ...GROUP)).toContain('was given up as lost')
-    const east = await start('east', ...GROUP)
+    const east = await start('east', ...GROUP, '--plaintext')
     await east.prints('leads the group')
     expect(await east.output('kv', 'get', 'colour')).toBe('blue\n')
     expect(await refusalOf('north', 'north', ...GROUP, '--join', east.address)).toContain('was given up as lost')

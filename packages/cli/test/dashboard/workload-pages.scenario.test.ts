@@ -162,7 +162,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
 
   test('of a thousand workloads, the broken one comes first, each is found by keyboard, and a narrow window has room', async () => {
     const names = Array.from({ length: 999 }, (_, index) => `room-${index}`)
-    const common = { node: 'a', epoch: 1, demand: { cpuMilli: 100, memoryBytes: 2 ** 26 } }
+    const common = { node: 'a', epoch: 1, status: 'running', demand: { cpuMilli: 100, memoryBytes: 2 ** 26 } }
     const fleet = {
       name: 'test',
       self: 'a',

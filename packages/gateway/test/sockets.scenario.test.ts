@@ -331,14 +331,23 @@ test('blames no call and ends no socket while a program that keeps failing pause
   expect(await said).toBe(2)
 })
 
-test.for(['websocket', 'h2c'])('ends only the connection that asks for %s behind a request that is still open', async (protocol) => {
+test('ends only the connection that asks for a WebSocket behind a request that is still open', async () => {
   const { url } = await serve()
   const { host, hostname, port } = new URL(url)
   const socket = connectTcp(Number(port), hostname).on('error', () => undefined)
   const head = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n`
-  socket.resume().write(`${head('/')}\r\n${head('/sockets')}connection: upgrade\r\nupgrade: ${protocol}\r\n\r\n`)
+  socket.resume().write(`${head('/')}\r\n${head('/sockets')}connection: upgrade\r\nupgrade: websocket\r\n\r\n`)
   await vi.waitFor(() => expect(socket.closed).toBe(true), 3000)
   expect((await fetch(url)).status).toBe(200)
+})
+
+test('answers a request for h2c in its turn, behind one that is still open', async () => {
+  const { host, hostname, port } = new URL((await serve()).url)
+  await using socket = connectTcp(Number(port), hostname)
+  const head = `GET / HTTP/1.1\r\nhost: ${host}\r\n`
+  let received = ''
+  socket.on('data', (piece) => (received += piece)).write(`${head}\r\n${head}connection: upgrade\r\nupgrade: h2c\r\n\r\n`)
+  await vi.waitFor(() => expect(received.match(/HTTP\/1.1 200/g)).toHaveLength(2), WAIT)
 })
 
 test('answers other requests as before, and serves a client of less than 10 KB', async () => {

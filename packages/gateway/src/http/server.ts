@@ -89,7 +89,7 @@ export async function openServer(
   checkOptions(options)
   if (options.postQuantum && !options.tls) throw new TypeError('"postQuantum" needs "tls"')
   let upgrades: Upgrades | undefined
-  // A Node that knows this option asks it, and serves any other request in the ordinary way, with its body.
+  // Node serves any other request for an upgrade, such as one for h2c, in the ordinary way, with its body.
   const plain = { ...TIMES, shouldUpgradeCallback: (request: IncomingMessage) => isTaken(request, upgrades) }
   const secure = { ...plain, ...options.tls, ...keyExchangeOptions(options.postQuantum), handshakeTimeout: TIMES.headersTimeout }
   const { listen: { host = '127.0.0.1', port = 0 } = {}, tls, clock = systemClock } = options
@@ -166,13 +166,8 @@ function takeUpgrades(server: Server, upgrades: Upgrades, hosts: readonly string
   server.on('request', ({ socket }, response) => lastResponses.set(socket, response))
   server.on('upgrade', (request, stream, head) => {
     // The socket of a pipelined request still belongs to an earlier response, and to answer on it would throw.
-    if (lastResponses.get(stream)?.closed === false) return void stream.destroy()
-    if (stream instanceof Socket && isTaken(request, upgrades)) return void take(request, stream, head)
-    // A Node without `shouldUpgradeCallback` brings the others here too, such as one for h2c. It reads them again without that header.
-    const { method, url, httpVersion, rawHeaders } = request
-    const lines = rawHeaders.flatMap((name, at) => (at % 2 === 1 || /^upgrade$/i.test(name) ? [] : `${name}: ${rawHeaders[at + 1]}\r\n`))
-    stream.unshift(Buffer.concat([Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${lines.join('')}\r\n`, 'latin1'), head]))
-    server.emit('encrypted' in stream ? 'secureConnection' : 'connection', stream)
+    if (lastResponses.get(stream)?.closed === false || !(stream instanceof Socket)) return void stream.destroy()
+    void take(request, stream, head)
   })
 }
 

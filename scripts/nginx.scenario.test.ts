@@ -182,6 +182,8 @@ describe.runIf(hasNginx).concurrent('through nginx', { timeout: 280_000 }, () =>
     await startNginx(ports)
     admin = clientOf('admin')
     await admin.call('spec.apply', { specs: [{ kind: 'tenant', name: 'shop' }] })
+    // A start is no job, so it must fit into one response. While all tests begin in this process at once, it may not.
+    await admin.programs.create({ name: 'chat', module, durable: true })
   }, 120_000)
   afterAll(async () => {
     for (const part of opened.toReversed()) await part[Symbol.asyncDispose]()
@@ -226,7 +228,7 @@ describe.runIf(hasNginx).concurrent('through nginx', { timeout: 280_000 }, () =>
   })
 
   test('a class starts and is upgraded, and its calls, its feed and its log lose and double nothing', async () => {
-    const program = await admin.programs.create({ name: 'chat', module, durable: true })
+    const program = admin.programs.get('chat')
     await program.waitFor('running')
     await chat(admin, 'chat')
     // A custom section makes it another module.

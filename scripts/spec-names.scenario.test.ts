@@ -71,6 +71,8 @@ const NEED_ONE: Readonly<Record<string, string>> = {
   end: WEB,
   'discard-upgrade': `${WEB} --yes`,
   'delete-disks': `${WEB} --yes`,
+  'export-disks': `${WEB} ${join(folder, 'disks')}`,
+  'jobs list': `--workload ${WEB}`,
   console: `${WEB} --history`,
   exec: WEB,
   reboot: WEB,
@@ -108,7 +110,19 @@ const TAKE_ALL: Readonly<Record<string, readonly [string, string | RegExp]>> = {
   delete: [`${WEB} --dry-run`, /web-0, acme\/web-1 would end[^]*running on until dwcp end: acme\/web-2\n/],
 }
 /** What these take is the name of something else. With `--serve`, each request is refused as one of `call` is. */
-const OTHERS = ['demo', 'kv lock', 'token revoke', 'cluster bury', 'cluster add', 'cluster remove', 'kube node', 'node', 'run', 'dev']
+const OTHERS = [
+  'apply',
+  'demo',
+  'kv lock',
+  'token revoke',
+  'cluster bury',
+  'cluster add',
+  'cluster remove',
+  'kube node',
+  'node',
+  'run',
+  'dev',
+]
 
 test('each command that takes the name of a workload has a case', () => {
   type Command = Pick<ReturnType<typeof createProgram>, 'name' | 'options' | 'registeredArguments'> & {

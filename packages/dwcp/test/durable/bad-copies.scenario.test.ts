@@ -1,5 +1,6 @@
 // The places where the copy of a program can go bad. Those of machines are in ../machines/bad-copies.scenario.test.ts.
 import { randomBytes } from 'node:crypto'
+import { statSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { silentLogger } from '@dwcp/interface'
@@ -58,7 +59,9 @@ async function openStage(names: readonly string[], options: Partial<NodeOptions>
     /** The file on a node that has the value of a workload, and the last place of that. */
     async placeOf(id: string, node: string, ending = '.image'): Promise<readonly [string, number]> {
       const directory = join(home.home, node, 'durable')
-      const files = await readdir(directory, { recursive: true })
+      // An image that was just replaced is still there for a moment.
+      const madeMs = (name: string) => statSync(join(directory, name), { throwIfNoEntry: false })?.birthtimeMs ?? 0
+      const files = (await readdir(directory, { recursive: true })).toSorted((one, other) => madeMs(other) - madeMs(one))
       // The pages of a snapshot replace those of its image.
       const endings = ending === '.image' ? ['.snapshot', ending] : [ending]
       for (const name of endings.flatMap((end) => files.filter((one) => one.endsWith(end)))) {

@@ -204,7 +204,11 @@ test('a class with a shared heap is upgraded to one that sleeps, with its object
 
   const linked = await open(
     {},
-    await buildRoom(SHARED_HEAP, ["if (name === 'refused')", 'this.peer = globalThis.first ??= this; if (false)']),
+    await buildRoom(
+      SHARED_HEAP,
+      ["if (name === 'refused')", 'this.peer = globalThis.first ??= this; if (false)'],
+      ["= ['calls']", "= ['calls', 'globalThis.first']"],
+    ),
   )
   await linked.object('ann').list()
   await expect(linked.upgrade(first)).rejects.toThrow('the object "ann" refers to the object ""')

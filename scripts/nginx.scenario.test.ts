@@ -81,6 +81,8 @@ function endingResponses(port: number): Server {
     const timer = setTimeout(() => (cuts++, outer.destroy()), RESPONSE_MS)
     outer.on('error', () => undefined).on('close', () => (clearTimeout(timer), inner.destroy()))
     inner.on('error', () => outer.destroy())
+    // These calls are no jobs and cannot be resumed. While all tests share this process, they may take longer than a response.
+    outer.once('data', (head) => /^POST \/v1\/(run-|upgrade|image\.upload|export-disks)/.test(String(head)) && clearTimeout(timer))
     outer.pipe(inner).pipe(outer)
   })
 }
@@ -182,8 +184,6 @@ describe.runIf(hasNginx).concurrent('through nginx', { timeout: 280_000 }, () =>
     await startNginx(ports)
     admin = clientOf('admin')
     await admin.call('spec.apply', { specs: [{ kind: 'tenant', name: 'shop' }] })
-    // A start is no job, so it must fit into one response. While all tests begin in this process at once, it may not.
-    await admin.programs.create({ name: 'chat', module, durable: true })
   }, 120_000)
   afterAll(async () => {
     for (const part of opened.toReversed()) await part[Symbol.asyncDispose]()
@@ -228,7 +228,7 @@ describe.runIf(hasNginx).concurrent('through nginx', { timeout: 280_000 }, () =>
   })
 
   test('a class starts and is upgraded, and its calls, its feed and its log lose and double nothing', async () => {
-    const program = admin.programs.get('chat')
+    const program = await admin.programs.create({ name: 'chat', module, durable: true })
     await program.waitFor('running')
     await chat(admin, 'chat')
     // A custom section makes it another module.

@@ -8,8 +8,11 @@ import { join } from 'node:path'
 const CHECKS = ['kills', 'demo', 'group', 'command', 'renames', 'files', 'readme']
 /** This only ends a check that hangs. Wine is ten times slower on a busy host. */
 const CHECK_TIMEOUT_MS = 600_000
-/** Wine would offer to download Mono and Gecko, add menu entries, and write messages of its own. Without a locale, its file names are ASCII. */
-const WINE = { WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=', WINEDEBUG: '-all', LC_ALL: 'C.UTF-8' }
+/**
+ * Wine would offer to download Mono and Gecko, add menu entries, and write messages of its own. Its debugger may let a process that has
+ * crashed end with 0. Without a locale, its file names are ASCII.
+ */
+const WINE = { WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe,winedbg.exe=', WINEDEBUG: '-all', LC_ALL: 'C.UTF-8' }
 
 const [application, ...given] = process.argv.slice(2)
 const isWine = process.platform === 'linux'

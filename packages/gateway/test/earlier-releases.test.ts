@@ -33,7 +33,7 @@ test.skipIf(THIRD_RELEASE === '')('a class of 3.0.0 refuses visitors until it is
   await using node = await startNode({ id: 'a', dataDirectory: join(folder, 'a'), plaintext: true })
   await node.run(await buildFormer(file), { id: 'room', durable: true })
   await node.program<{ fetch(request: Request): Response }>('room', 'early').fetch('/')
-  await using web = await serveProgram(node, 'room', { objects: 'admit' })
+  await using web = await serveProgram(node, 'room', { objects: 'admit', publicMain: true })
   const visit = (name: string, headers = {}): Promise<unknown> => statusOf(`${web.url}/objects/${name}`, headers)
   const list = (): Promise<unknown> => node.operations.call('objects', { workload: 'room' })
   expect(await statusOf(web.url)).toBe(200)

@@ -230,7 +230,10 @@ test('calls, timers, feeds and effects of a class count once through moves, kill
       await FAULTS[fault](oracle, roles)
       await oracle.answers()
     } catch (cause) {
-      throw new Error(`DWCP_SEED=${oracle.chance.seed} fails at fault ${at}, ${fault}, with the roles ${roles.join()}`, { cause })
+      // A process that has ended rejects with its exit status or its signal.
+      const stateOf = (id: string) => Promise.race([fleet.status(id, workload).then(JSON.stringify, String), wait(5000, 'no answer')])
+      const states = await Promise.all(roles.map(async (id) => `${id}: ${await stateOf(id)}`))
+      throw new Error(`DWCP_SEED=${oracle.chance.seed} fails at fault ${at}, ${fault}, with the roles ${states.join('; ')}`, { cause })
     }
     oracle.count(fault)
   }

@@ -142,7 +142,13 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '100,000 carts, 1,000 in use: memory of the largest node', ...MANY_CARTS, metric: 'memory of the largest node' },
     { what: '… disk for each', ...MANY_CARTS, metric: 'disk for a cart' },
     { what: '… first answer after a failover', ...MANY_CARTS, metric: 'first answer after a take-over' },
-    { what: 'Memory for each of 1,000 idle workloads', suite: 'idle', case: '1,000 idle workloads', metric: 'memory for each' },
+    {
+      what: 'Memory for each of 1,000 idle workloads',
+      suite: 'idle',
+      case: '1,000 idle workloads',
+      metric: 'memory for each',
+      like: NOBODY,
+    },
   ],
   durable: [
     { what: 'An answer to one client, with a replica', suite: 'durable', case: 'one client with a replica', metric: 'latency' },
